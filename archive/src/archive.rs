@@ -7,11 +7,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use loglog_proto::header::SegmentHeader;
 use loglog_proto::{Length, Offset, since, walk};
 use tokio::runtime::Handle;
 
 use crate::contents::{Contents, Object};
 use crate::error::ArchiveError;
+use crate::origin::Inheritance;
 use crate::store::{Description, Store};
 
 /// A listing may miss both a part and the object that replaces it. So bytes count as missing only
@@ -26,6 +28,7 @@ pub struct Archive {
     pub(crate) store: Arc<Store>,
     description: Description,
     contents: Arc<Mutex<Contents>>,
+    inheritance: Arc<Inheritance>,
 }
 
 impl Archive {
@@ -35,19 +38,25 @@ impl Archive {
     /// # Errors
     /// [`ArchiveError::Empty`] if there is none, or why it cannot be read.
     pub async fn open(url: &str) -> Result<Self, ArchiveError> {
-        Self::open_boxed(url).await
+        Self::open_at_depth(url, 0).await
     }
 
     /// Not `async`, or each crate that opens an archive would compile the listing again.
-    fn open_boxed(url: &str) -> BoxFuture<'_, Result<Self, ArchiveError>> {
-        Box::pin(Self::list_and_describe(url))
+    pub(crate) fn open_at_depth(
+        url: &str,
+        depth: usize,
+    ) -> BoxFuture<'_, Result<Self, ArchiveError>> {
+        Box::pin(Self::list_and_describe(url, Inheritance::at_depth(depth).into()))
     }
 
-    async fn list_and_describe(url: &str) -> Result<Self, ArchiveError> {
+    async fn list_and_describe(
+        url: &str,
+        inheritance: Arc<Inheritance>,
+    ) -> Result<Self, ArchiveError> {
         let store = Arc::new(Store::open(url)?);
         let mut contents = Contents::default();
         for _ in 0..LISTINGS {
-            contents.update(Offset::ZERO, store.list(Offset::ZERO).await?);
+            contents.update(Offset::ZERO, inheritance.list(&store, Offset::ZERO).await?);
             if contents.last().is_some() && contents.holes().is_empty() {
                 break;
             }
@@ -59,7 +68,7 @@ impl Archive {
         // Read last, so that its level covers all that is listed.
         let why = "it has segments and no archive.json: see docs/reference/format.md".to_owned();
         let description = store.description().await?.ok_or(ArchiveError::Unusable { url, why })?;
-        Ok(Self { store, description, contents: Arc::new(Mutex::new(contents)) })
+        Ok(Self { store, description, contents: Arc::new(Mutex::new(contents)), inheritance })
     }
 
     /// Which log it holds.
@@ -114,10 +123,28 @@ impl Archive {
         self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(crate) fn is_inherited(&self, object: &Object) -> bool {
+        self.inheritance.owner_of(object).is_some()
+    }
+
+    /// The archive in whose store an object lies: this one, or an [origin](crate::origin).
+    pub(crate) fn owner_of(&self, object: &Object) -> Self {
+        self.inheritance.owner_of(object).map_or_else(|| self.clone(), |it| it.owner_of(object))
+    }
+
+    pub(crate) async fn header(&self, object: &Object) -> Result<SegmentHeader, ArchiveError> {
+        let owner = self.owner_of(object);
+        owner.store.header(object, owner.description.cluster).await
+    }
+
+    pub(crate) fn damaged(&self, object: &Object, what: impl ToString) -> ArchiveError {
+        self.owner_of(object).store.damaged(object, what)
+    }
+
     /// Lists the segment around `offset` again, and those after it.
     pub(crate) async fn refresh(&self, offset: Offset) -> Result<(), ArchiveError> {
         let base = self.contents().around(offset).first().map(|it| it.base).unwrap_or_default();
-        self.note_listing(base, self.store.list(base).await?);
+        self.note_listing(base, self.inheritance.list(&self.store, base).await?);
         Ok(())
     }
 
@@ -134,7 +161,7 @@ impl Archive {
         let mut base = self.contents().around(from).first().map(|it| it.base).unwrap_or_default();
         let mut found = Contents::default();
         for _ in 0..LISTINGS {
-            found.update(Offset::ZERO, self.store.list(base).await?);
+            found.update(Offset::ZERO, self.inheritance.list(&self.store, base).await?);
             match found.last() {
                 Some(_) if found.holes().is_empty() => break,
                 Some(_) => {}
@@ -156,7 +183,7 @@ impl Archive {
     ) -> Result<(Object, Bytes), ArchiveError> {
         let read = |object: Object| async move {
             let at = object.position(offset)..object.position(object.to.min(offset + limit));
-            Ok((object, self.store.read(&object, at).await?))
+            Ok((object, self.owner_of(&object).store.read(&object, at).await?))
         };
         self.with_object(offset, read).await
     }
@@ -165,9 +192,9 @@ impl Archive {
     async fn read_entries(&self, offset: Offset, limit: Length) -> Result<Bytes, ArchiveError> {
         let (object, bytes) = self.read(offset, limit).await?;
         let mut entries = walk::Entries::new(offset, &bytes);
-        while entries.next_entry().map_err(|it| self.store.damaged(&object, it))?.is_some() {}
+        while entries.next_entry().map_err(|it| self.damaged(&object, it))?.is_some() {}
         if offset + limit >= object.to && !entries.rest().is_empty() {
-            return Err(self.store.damaged(&object, "it ends inside an entry"));
+            return Err(self.damaged(&object, "it ends inside an entry"));
         }
         Ok(bytes)
     }

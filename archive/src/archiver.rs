@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use crate::contents::{Contents, Object};
 use crate::error::ArchiveError;
+use crate::origin::Origin;
 use crate::store::{Description, Store};
 
 /// How long a round waits for the leader. Without one, any node still gives what is committed.
@@ -104,6 +105,18 @@ impl Archiver {
             return Err(ArchiveError::OtherCluster { url, expected, found: found.cluster });
         }
         self.store.try_writing(&found).await
+    }
+
+    /// Notes in the archive which older segments it must take over. Do that before the first round,
+    /// or its readers take them for lost.
+    ///
+    /// # Errors
+    /// What a [round](Self::round) would meet.
+    #[doc(hidden)]
+    pub async fn set_origin(&mut self, origin: &Origin) -> Result<(), ArchiveError> {
+        // This refuses another log's archive.
+        self.list(origin.to).await?;
+        self.store.set_origin(origin).await
     }
 
     /// Archives what is committed now, and returns the end of the archive. If the log has not

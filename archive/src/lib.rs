@@ -33,6 +33,7 @@ mod error;
 mod failure;
 mod folder;
 mod notice;
+mod origin;
 mod retry;
 mod scan;
 mod serve;
@@ -45,6 +46,8 @@ pub use archive::Archive;
 pub use archiver::{Archiver, ArchiverEvent};
 pub use error::ArchiveError;
 pub use notice::on_notice;
+#[doc(hidden)]
+pub use origin::Origin;
 pub use scan::{Scanned, SegmentScan};
 #[doc(hidden)]
 pub use serve::connect_gateway;

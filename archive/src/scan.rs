@@ -43,8 +43,7 @@ impl Archive {
     /// # Errors
     /// [`ArchiveError`] if its header cannot be read.
     pub async fn scan(&self, range: Range<Offset>) -> Result<SegmentScan, ArchiveError> {
-        let cluster = self.description().cluster;
-        let read = |object| async move { self.store.header(&object, cluster).await };
+        let read = |object| async move { self.header(&object).await };
         let header = self.with_object(range.start, read).await?;
         let scanned =
             Scanned { header, end: range.start, next_index: header.base_index, entries: 0 };
@@ -63,7 +62,7 @@ impl Archive {
             return Ok(());
         }
         let object = Object { base, from: base, to: base, is_sealed: true };
-        Err(self.store.damaged(&object, "it does not continue the segment before it"))
+        Err(self.damaged(&object, "it does not continue the segment before it"))
     }
 
     /// Checks each part by itself, since a scan skips those whose bytes another object has.
@@ -82,12 +81,13 @@ impl Archive {
     }
 
     async fn check_part(&self, part: &Object) -> Result<(), ArchiveError> {
-        let header = self.store.header(part, self.description().cluster).await?;
-        let bytes = self.store.read(part, part.position(part.from)..part.position(part.to)).await?;
+        let header = self.header(part).await?;
+        let at = part.position(part.from)..part.position(part.to);
+        let bytes = self.owner_of(part).store.read(part, at).await?;
         let whole = whole_batches(part.from, &bytes, header.term, u64::MAX);
         match whole.stop {
-            Some(error) => Err(self.store.damaged(part, error)),
-            None if whole.end < part.to => Err(self.store.damaged(part, "it is cut short")),
+            Some(error) => Err(self.damaged(part, error)),
+            None if whole.end < part.to => Err(self.damaged(part, "it is cut short")),
             None => Ok(()),
         }
     }
@@ -118,7 +118,7 @@ impl SegmentScan {
 
     /// Passes the whole entries in `bytes`. Returns how many bytes the next one needs.
     fn walk(&mut self, object: &Object, mut bytes: &[u8]) -> Result<Length, ArchiveError> {
-        let (store, scanned) = (&self.archive.store, &mut self.scanned);
+        let (archive, scanned) = (&self.archive, &mut self.scanned);
         while scanned.end < self.end.min(object.to) {
             let entry = match EntryRef::decode(scanned.end, bytes) {
                 Ok(entry) => entry,
@@ -127,12 +127,12 @@ impl SegmentScan {
                 {
                     return Ok(Length::of(needed));
                 }
-                Err(error) => return Err(store.damaged(object, error)),
+                Err(error) => return Err(archive.damaged(object, error)),
             };
             let (expected, found) = (scanned.header.term.tag(), entry.prefix.term);
             if expected != found {
                 let at = entry.offset;
-                return Err(store.damaged(object, BatchError::Term { at, expected, found }));
+                return Err(archive.damaged(object, BatchError::Term { at, expected, found }));
             }
             if entry.end() > self.end {
                 self.end = scanned.end;
@@ -141,7 +141,7 @@ impl SegmentScan {
             if entry.prefix.last_of_batch {
                 scanned.next_index = scanned.next_index.next();
             } else if entry.end() == object.to {
-                return Err(store.damaged(object, "it is cut short"));
+                return Err(archive.damaged(object, "it is cut short"));
             }
             scanned.entries += 1;
             scanned.end = entry.end();

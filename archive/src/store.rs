@@ -15,6 +15,7 @@ use loglog_proto::{ClusterId, Length, Offset};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{GetOptions, GetResultPayload, ObjectStore, ObjectStoreExt as _, PutMode};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::bucket::Bucket;
@@ -22,11 +23,13 @@ use crate::contents::Object;
 use crate::error::ArchiveError;
 use crate::failure::{Failure, is_denial, with_cause};
 use crate::folder::Folder;
+use crate::origin::Origin;
 use crate::retry::Retries;
 
 const DESCRIPTION: &str = "archive.json";
-/// Ours has under 100 bytes. A larger object of that name is somebody else's.
-const DESCRIPTION_BYTES_MAX: u64 = 64 << 10;
+const ORIGIN: &str = "origin.json";
+/// Both are far smaller. A larger object of such a name is somebody else's.
+const JSON_BYTES_MAX: u64 = 64 << 10;
 /// How far back a bucket is listed at first for its last segment: four of the default size.
 const NEWEST_SPAN: u64 = 256 << 20;
 
@@ -42,11 +45,11 @@ pub struct Description {
     pub segment_bytes_max: u64,
 }
 
-fn to_hex<S: Serializer>(cluster: &ClusterId, to: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn to_hex<S: Serializer>(cluster: &ClusterId, to: S) -> Result<S::Ok, S::Error> {
     to.collect_str(cluster)
 }
 
-fn from_hex<'de, D: Deserializer<'de>>(from: D) -> Result<ClusterId, D::Error> {
+pub(crate) fn from_hex<'de, D: Deserializer<'de>>(from: D) -> Result<ClusterId, D::Error> {
     String::deserialize(from)?.parse().map_err(serde::de::Error::custom)
 }
 
@@ -284,38 +287,60 @@ impl Store {
 
     /// Tries once, since archiving must not wait for it.
     pub(crate) async fn delete(&self, object: &Object) -> Result<(), ArchiveError> {
-        let name = object.name();
-        let deleted = self.change(self.objects.delete(&Path::from(&*name))).await;
+        self.delete_named(&object.name()).await
+    }
+
+    async fn delete_named(&self, name: &str) -> Result<(), ArchiveError> {
+        let deleted = self.change(self.objects.delete(&Path::from(name))).await;
         match deleted.map_err(|error| Failure::of(&error)) {
             Ok(()) | Err(Failure::NotFound(_)) => Ok(()),
             Err(failure) => Err(error("delete", format!("{}/{name}", self.url), failure)),
         }
     }
 
-    pub(crate) async fn description(&self) -> Result<Option<Description>, ArchiveError> {
+    async fn json<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, ArchiveError> {
         let attempt = || async {
-            let found = self.objects.get(&DESCRIPTION.into()).await?;
+            let found = self.objects.get(&name.into()).await?;
             match found.meta.size {
-                ..=DESCRIPTION_BYTES_MAX => found.bytes().await.map(Ok),
-                _ => Ok(Err(format!("it has more than {DESCRIPTION_BYTES_MAX} bytes"))),
+                ..=JSON_BYTES_MAX => found.bytes().await.map(Ok),
+                _ => Ok(Err(format!("it has more than {JSON_BYTES_MAX} bytes"))),
             }
         };
-        let bytes = match self.request("read", DESCRIPTION, attempt).await {
+        let bytes = match self.request("read", name, attempt).await {
             Err(ArchiveError::Gone { .. }) => return Ok(None),
             bytes => bytes?,
         };
         let parse = |bytes: Bytes| {
             let text = text::decode(&bytes).map_err(|error| error.to_string())?;
-            serde_json::from_str::<Description>(&text).map_err(|error| error.to_string())
+            serde_json::from_str(&text).map_err(|error| error.to_string())
         };
-        let why = match bytes.and_then(parse) {
-            Ok(description) if LEVELS.contains(description.level) => return Ok(Some(description)),
-            Ok(Description { level, .. }) => format!("its log is at level {level}: update LogLog"),
-            Err(error) => {
-                format!("{DESCRIPTION} is damaged ({error}): see docs/reference/format.md")
+        bytes.and_then(parse).map(Some).map_err(|error| ArchiveError::Unusable {
+            url: self.url.clone(),
+            why: format!("{name} is damaged ({error}): see docs/reference/format.md"),
+        })
+    }
+
+    pub(crate) async fn description(&self) -> Result<Option<Description>, ArchiveError> {
+        match self.json(DESCRIPTION).await? {
+            Some(Description { level, .. }) if !LEVELS.contains(level) => {
+                let why = format!("its log is at level {level}: update LogLog");
+                Err(ArchiveError::Unusable { url: self.url.clone(), why })
             }
-        };
-        Err(ArchiveError::Unusable { url: self.url.clone(), why })
+            description => Ok(description),
+        }
+    }
+
+    pub(crate) async fn origin(&self) -> Result<Option<Origin>, ArchiveError> {
+        self.json(ORIGIN).await
+    }
+
+    pub(crate) async fn set_origin(&self, origin: &Origin) -> Result<(), ArchiveError> {
+        let bytes = encode(origin);
+        self.request("write", ORIGIN, || self.put_once(ORIGIN, &bytes, PutMode::Overwrite)).await
+    }
+
+    pub(crate) async fn delete_origin(&self) -> Result<(), ArchiveError> {
+        self.delete_named(ORIGIN).await
     }
 
     pub(crate) async fn describe(&self, description: &Description) -> Result<(), ArchiveError> {
@@ -340,8 +365,8 @@ impl Store {
     }
 }
 
-fn encode(description: &Description) -> Bytes {
-    (serde_json::to_string(description).expect("it has no map") + "\n").into()
+fn encode(value: &impl Serialize) -> Bytes {
+    (serde_json::to_string(value).expect("it has no map") + "\n").into()
 }
 
 async fn blocking<T: Send + 'static>(

@@ -17,10 +17,13 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep_until};
 
+use self::needs::{Loss, Needs};
 pub(crate) use self::reporter::Reporter;
 use crate::notices::{Notices, RETRY_WAIT};
 use crate::progress::progress;
 
+pub(crate) mod controls;
+pub(crate) mod needs;
 mod reporter;
 
 /// How long a single round is tried again, for example after a node has returned damaged bytes.
@@ -63,7 +66,7 @@ pub(crate) struct Args {
 
 #[derive(clap::Subcommand)]
 enum Check {
-    /// Check every object of an archive against its CRCs, and look for holes
+    /// Check every object of an archive against its CRCs, and whether a restore would be whole
     Check {
         /// The archive
         url: String,
@@ -228,6 +231,7 @@ pub(crate) async fn check(url: &str, to: Option<Offset>, as_json: bool) -> Outco
     let bar = progress(Some((end - start).get()), false);
     let (mut hash, mut unhashed) = (Sha256::new(), to - start);
     let (mut before, mut entries) = (None::<Scanned>, 0);
+    let mut damaged = Vec::new();
     for segment in &segments {
         let before_it = before.take().filter(|before| before.end >= segment.start);
         let scanning = async {
@@ -244,7 +248,11 @@ pub(crate) async fn check(url: &str, to: Option<Offset>, as_json: bool) -> Outco
         match scanning.await {
             Ok(scanned) => (before, entries) = (Some(scanned), entries + scanned.entries),
             Err(error) if error.is_retryable() => return Err(error.into()),
-            Err(error) => errors.push(error),
+            Err(error @ ArchiveError::Cold { .. }) => errors.push(error),
+            Err(error) => {
+                errors.push(error);
+                damaged.push(segment.clone());
+            }
         }
     }
     // A segment that is not sealed has its parts counted here.
@@ -272,6 +280,13 @@ pub(crate) async fn check(url: &str, to: Option<Offset>, as_json: bool) -> Outco
     let mut findings: Vec<String> = errors.iter().map(ToString::to_string).collect();
     findings.dedup();
     let is_sound = findings.is_empty();
+    let losses = match Needs::of(&archive, end).await {
+        Ok(needs) => needs.losses(&archive, &damaged),
+        // The findings say why the names cannot be read.
+        Err(error) if !is_sound && !error.is_retryable() => Vec::new(),
+        Err(error) => return Err(error.into()),
+    };
+    let is_whole = is_sound && losses.is_empty();
     let hex = || hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect::<String>();
     let sha256 = is_sound.then(hex);
     let cluster = archive.description().cluster.to_string();
@@ -280,19 +295,36 @@ pub(crate) async fn check(url: &str, to: Option<Offset>, as_json: bool) -> Outco
         output.json(&json!({
             "archive": url, "sound": is_sound, "cluster": cluster, "start": start, "end": end,
             "segments": segments.len(), "entries": entries, "sha256": sha256, "findings": findings,
+            "whole": is_whole, "missing": losses,
         }))?;
     } else {
-        output.line(format!("{url}: {}", if is_sound { "sound" } else { "DAMAGED" }))?;
+        let verdict = match (is_sound, is_whole) {
+            (true, true) => "sound",
+            (true, false) => "INCOMPLETE",
+            (false, _) => "DAMAGED",
+        };
+        output.line(format!("{url}: {verdict}"))?;
         let entries = counted(entries, "entry", "entries");
         let segments = counted(segments.len() as u64, "segment", "segments");
         let log = format!("{start} to {end}, {entries} in {segments}");
         let mut rows = vec![("  cluster", cluster), ("  log", log)];
         rows.extend(sha256.map(|hex| ("  sha256", format!("{hex} of {start} to {to}"))));
         rows.extend(findings.into_iter().map(|finding| ("  found", finding)));
+        rows.extend(Loss::lines(&losses).into_iter().map(|loss| ("  missing", loss)));
+        rows.extend(
+            is_whole
+                .then(|| ("  restore", format!("would be whole, from offset {start} to {end}"))),
+        );
         output.bytes(facts(&rows).as_bytes())?;
     }
     output.flush()?;
-    let advice = "the archive is damaged or has holes: put the segment files there from a node or \
-        a backup that still has them";
-    is_sound.then_some(()).ok_or_else(|| Stop::new(Exit::Damaged, advice))
+    let problem = if is_sound {
+        "a restore would not be whole"
+    } else {
+        "the archive is damaged or has holes"
+    };
+    let advice = format!(
+        "{problem}: put the segment files there from a node or a backup that still has them"
+    );
+    is_whole.then_some(()).ok_or_else(|| Stop::new(Exit::Damaged, advice))
 }

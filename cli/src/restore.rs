@@ -1,7 +1,7 @@
 //! `loglog restore`: makes the directory of a new cluster from an archive.
 
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
@@ -10,7 +10,8 @@ use std::time::SystemTime;
 use bytes::Bytes;
 use futures_util::stream::{self, StreamExt as _};
 use indicatif::ProgressBar;
-use loglog_archive::{Archive, Scanned};
+use loglog::units::about_bytes;
+use loglog_archive::{Archive, Origin, Scanned};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::table::grouped;
@@ -20,17 +21,19 @@ use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
 use loglog_proto::walk::last_entry;
 use loglog_proto::{ClusterId, Length, Offset, RaftId};
-use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Restore};
+use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Restore, Vfs as _};
 use serde_json::json;
 use tokio::runtime::Handle;
 
 use self::target::Target;
+use crate::archive::controls::{self, Hold};
+use crate::archive::needs::{Loss, Needs};
+use crate::archive::normal_url;
 use crate::moment;
 use crate::parts::restored;
 use crate::progress::progress;
 use crate::recover::{draw_identity, warn_of_missing_names};
 
-mod controls;
 mod target;
 
 /// Segments at a time, so that the store, the processor and the disk all have work.
@@ -61,7 +64,8 @@ pub(crate) struct Args {
     until: Option<SystemTime>,
 
     /// Leave out the segments before this offset, or with `hold` those before the gateways' data.
-    /// The last 256 MiB are always restored, since they contain the names of writers and cursors
+    /// Topics keep their older records in the archive. The last 256 MiB are always restored, since
+    /// they contain the names of writers and cursors
     #[arg(long, value_name = "OFFSET|hold")]
     from: Option<From>,
 
@@ -96,16 +100,29 @@ struct Job {
     has_failed: AtomicBool,
     /// An archive's description does not tell the level that its control entries need.
     level: AtomicU32,
+    /// A hold that had passed records, since the old archive has them. It must protect those that
+    /// are restored until the new archive has them.
+    lowered: Option<Hold>,
 }
 
 pub(crate) async fn run(args: Args) -> Outcome {
     let archive = Archive::open(&args.url).await?;
-    let segments = choose(&archive, &args).await?;
+    let (segments, needs) = choose(&archive, &args).await.map_err(with_advice)?;
     let (start, end) = (segments[0].start, segments[segments.len() - 1].end);
     let target = match &args.config {
         Some(file) => Target::configured(file, &args.url, archive.description().cluster).await?,
         None => Target::at(args.dir.clone().unwrap_or_default()),
     };
+    let origin = origin(&archive, &args.url, &needs, start)?;
+    if origin.is_some() && target.lacks_tier {
+        let message = format!(
+            "topics have records before offset {start}, which stay in the archive: set archive.url \
+             and archive.serve, or leave --from out"
+        );
+        return Err(Stop::new(Exit::Usage, message));
+    }
+    let losses = needs.losses(&archive, &[]);
+    let lowered = needs.tiered().map(|(hold, oldest)| hold.moved_back_to(oldest.max(start)));
     let (drawn, incarnation) = draw_identity(archive.description().cluster);
     let (cluster, (peer_address, client_address)) =
         (target.cluster.unwrap_or(drawn), target.addresses);
@@ -113,26 +130,32 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let dir = Restore::begin(Arc::new(OsVfs::new(true)), &target.dir).map_err(failed)?;
     let bar = progress(Some((end - start).get()), false);
     let (has_failed, level) = (AtomicBool::new(false), AtomicU32::new(0));
-    let job = Arc::new(Job { archive, dir, cluster, bar, has_failed, level });
-    let done = job.restore(segments, member).await;
+    let job = Arc::new(Job { archive, dir, cluster, bar, has_failed, level, lowered });
+    let origin_file = target.dir.join(restored::ORIGIN_FILE);
+    let restoring = async {
+        check_space(&target.dir, start..end, needs.lowest_hold())?;
+        // Before the log is complete, since a node would start without it.
+        let _ = std::fs::remove_file(&origin_file);
+        if let Some(origin) = &origin {
+            crate::certs::write(&origin_file, &json!(origin).to_string(), 0o600)?;
+        }
+        job.restore(segments, member).await
+    };
+    let done = restoring.await;
     job.bar.finish_and_clear();
     // The first error says more than one of cleaning up.
-    let entries = done.inspect_err(|_| drop(job.dir.abandon())).map_err(|stop| match stop {
-        Stop::Failure(Exit::Damaged, why) => {
-            let advice = "Move that object away to restore what lies before or after it";
-            Stop::new(Exit::Damaged, format!("{why}. {advice}"))
-        }
-        stop => stop,
-    })?;
+    let clean_up = |_: &Stop| drop((std::fs::remove_file(&origin_file), job.dir.abandon()));
+    let entries = done.inspect_err(clean_up).map_err(with_advice)?;
     if args.config.is_some() {
         crate::certs::write(&target.dir.join(restored::FILE), "", 0o600)?;
     }
     let (mut output, dir, node) = (Output::new(), target.dir.display(), target.node);
     warn_of_missing_names(start, end);
+    Loss::lines(&losses).iter().for_each(|loss| tell!("loglog: not in the archive: {loss}"));
     let shown = if args.json {
         output.json(&json!({
             "directory": dir.to_string(), "cluster": cluster.to_string(), "node": node,
-            "start": start, "end": end, "entries": entries,
+            "start": start, "end": end, "entries": entries, "missing": losses, "origin": origin,
         }))
     } else {
         let next = match args.config {
@@ -144,27 +167,66 @@ pub(crate) async fn run(args: Args) -> Outcome {
                  docs/operations/archives.md"
             ),
         };
+        let state = if losses.is_empty() { "whole and checked" } else { "checked, but NOT WHOLE" };
+        let tier = origin.map(|Origin { url, .. }| {
+            format!(
+                "\nolder records stay in {url}: set archive.serve, and keep that archive until \
+                 `loglog status` no longer names it"
+            )
+        });
+        let tier = tier.unwrap_or_default();
         output.line(format!(
-            "{dir} holds the log from offset {start} to {end}, whole and checked: {} entries\n\
-             it is a new cluster, {cluster}, whose only member is node {node}\n{next}",
+            "{dir} holds the log from offset {start} to {end}, {state}: {} entries\n\
+             it is a new cluster, {cluster}, whose only member is node {node}\n{next}{tier}",
             grouped(entries)
         ))
     };
     after_change(shown.and_then(|()| output.flush()))
 }
 
+fn with_advice(stop: Stop) -> Stop {
+    let Stop::Failure(Exit::Damaged, why) = stop else { return stop };
+    let advice = "Move that object away to restore what lies before or after it";
+    Stop::new(Exit::Damaged, format!("{why}. {advice}"))
+}
+
+/// What topics need of the archive at `url` before the `start` of the restored log.
+fn origin(archive: &Archive, url: &str, needs: &Needs, start: Offset) -> Outcome<Option<Origin>> {
+    let (url, cluster) = (normal_url(url)?, archive.description().cluster);
+    let first = needs
+        .tiered()
+        .and_then(|(_, oldest)| archive.segments().into_iter().find(|it| it.end > oldest));
+    let from = first.map(|it| it.start).filter(|from| *from < start);
+    Ok(from.map(|from| Origin { url, cluster, from, to: start }))
+}
+
+/// Fails unless the `log` fits into `dir`.
+fn check_space(dir: &Path, log: Range<Offset>, lowest: Option<&Hold>) -> Outcome {
+    let free = OsVfs::new(true).free_bytes(dir).map_err(failed)?;
+    let needed = (log.end - log.start).get();
+    let from_hold = lowest.map(|it| it.offset.min(log.end.saturating_back(WRITER_MEMORY)));
+    let cure = match from_hold.filter(|from| (log.end - *from).get() < free.min(needed)) {
+        Some(_) => "restore with --from hold, which leaves older records in the archive",
+        None => "use a larger disk, or leave old segments out with --from",
+    };
+    let (dir, [needs, has]) = (dir.display(), [needed, free].map(about_bytes));
+    let message = format!("no space: the log takes {needs}, and {dir} has room for {has}: {cure}");
+    (needed <= free).then_some(()).ok_or_else(|| Stop::failed(message))
+}
+
 /// The offsets of each segment to restore: at least one, and without a hole.
-async fn choose(archive: &Archive, args: &Args) -> Outcome<Vec<Range<Offset>>> {
+async fn choose(archive: &Archive, args: &Args) -> Outcome<(Vec<Range<Offset>>, Needs)> {
     let end = match args.until {
         Some(time) => Some(archive.offset_at(time).await?),
         None => args.end,
     };
     let all = archive.range();
     let end = end.unwrap_or(all.end);
-    let hold = if args.from.is_some() { controls::lowest_hold(archive, end).await? } else { None };
-    let from = match (args.from, &hold) {
+    let needs = Needs::of(archive, end).await?;
+    let hold = needs.lowest_hold().filter(|_| args.from.is_some());
+    let from = match (args.from, hold) {
         (Some(From::At(from)), _) => from,
-        (Some(From::Hold), Some((hold, _))) => *hold,
+        (Some(From::Hold), Some(hold)) => hold.offset,
         (Some(From::Hold), None) => {
             let message = "the archived log has no hold: name an offset, or leave --from out";
             return Err(Stop::new(Exit::NotFound, message));
@@ -209,7 +271,7 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<Vec<Range<Offset>>> {
             && kept.any(|it| it.contains(&hold))
             && archive.holes().iter().all(|hole| hole.end <= hold || hole.start >= end)
     };
-    if let Some((hold, name)) = hold.filter(|(hold, _)| is_left_out(*hold)) {
+    if let Some(Hold { offset: hold, name, .. }) = hold.filter(|it| is_left_out(it.offset)) {
         return Err(Stop::failed(format!(
             "{name:?} holds the log from offset {hold} on, for data that its service needs: \
              restore with --from hold"
@@ -220,7 +282,7 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<Vec<Range<Offset>>> {
     {
         tell!("loglog: --until leaves nothing out: the archive ends before {time}");
     }
-    Ok(segments)
+    Ok((segments, needs))
 }
 
 impl Job {
@@ -280,6 +342,11 @@ impl Job {
         let mut file = self.dir.segment(&header, range.end - range.start).map_err(failed)?;
         while let Some(mut bytes) = scan.next().await? {
             self.level.fetch_max(controls::level_needed(scanned.end, &bytes), Relaxed);
+            if let Some(hold) = &self.lowered {
+                let why =
+                    || failed(format!("the entry with the hold {:?} is malformed", hold.name));
+                bytes = hold.restate(scanned.end, bytes).ok_or_else(why)?;
+            }
             scanned = scan.scanned();
             if scanned.end == range.end
                 && let Some(closed) = close_batch(range.end, &bytes)

@@ -27,6 +27,7 @@
 //! | `console` | operators' questions |
 //! | `port` | connections |
 //! | `server` | the life of a gateway |
+//! | `needs` | what the topics of an archived checkpoint need of the log |
 //! | `fuzzing` | what fuzz targets call |
 
 #![warn(missing_docs)]
@@ -38,6 +39,7 @@ mod error;
 pub mod fuzzing;
 mod gateway;
 mod limits;
+mod needs;
 mod options;
 mod port;
 mod reads;
@@ -53,6 +55,7 @@ mod tests;
 mod v1;
 
 pub use error::GatewayError;
+pub use needs::{TopicNeeds, needs_of_topics};
 pub use options::{Listener, Options};
 pub use server::Server;
 pub use state::address::Address;

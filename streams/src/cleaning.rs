@@ -1,11 +1,11 @@
 //! What the gateway gives to the cleaner: its streams, checkpoints, and blocks for inherited data.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use loglog_client::checkpoint::Checkpoint;
 use loglog_gateway::blocks::Sequences;
-use loglog_gateway::cleaner::{Cleaner, Report, Setback, Tenant};
+use loglog_gateway::cleaner::{Cleaner, LocalLimits, Report, Setback, Tenant};
 
 use crate::gateway::Gateway;
 use crate::{checkpoint, v1};
@@ -21,8 +21,8 @@ impl Tenant for Gateway {
         self.store.sequences(look)
     }
 
-    fn archivable(&self) -> BTreeSet<u64> {
-        BTreeSet::new()
+    fn archivable(&self) -> BTreeMap<u64, LocalLimits> {
+        BTreeMap::new()
     }
 
     /// Everybody may read health, so it names the stream only if everybody may read that, too.

@@ -5,8 +5,8 @@ use std::convert::Infallible;
 use std::ops::Range;
 use std::time::Duration;
 
-use loglog_archive::{ArchiveError, ArchiverEvent};
-use loglog_client::{Client, Offset, PartReport, Trouble};
+use loglog_archive::{ArchiveError, ArchiverEvent, Origin};
+use loglog_client::{Client, HeldCursor, Offset, PartReport, Trouble};
 use tokio::time::Instant;
 
 /// An election, or a store's short outage, takes less.
@@ -21,11 +21,15 @@ pub(crate) struct Reporter {
 #[derive(Default)]
 struct State {
     archived: Offset,
+    has_archived: bool,
     /// Since when it has work, and has not got further.
     stands_since: Option<Instant>,
     error: Option<String>,
     /// What the archive lacks. It stays until a listing finds no hole.
     hole: Option<String>,
+    /// A hold that lies before the archive's start.
+    lack: Option<Trouble>,
+    takeover: Option<Trouble>,
 }
 
 impl Reporter {
@@ -64,6 +68,38 @@ impl Reporter {
         known.is_some()
     }
 
+    /// The archive begins at `start`, and this is the log's `lowest` hold. Returns whether a
+    /// restore would lack data of that hold.
+    pub(crate) fn note_start(&self, start: Offset, lowest: Option<&HeldCursor>) -> bool {
+        let lack = lowest.filter(|it| it.hold < start).map(|HeldCursor { name, .. }| {
+            let problem = format!(
+                "a restore would not be whole: {name:?} needs offsets before {start}, where the \
+                 archive now begins"
+            );
+            let cure = "copy those segment files from a node into the archive, and check the \
+                bucket's lifecycle rules. `loglog archive check` names what is missing";
+            Trouble::error("archive_incomplete", "archive", problem, cure)
+        });
+        self.state.borrow_mut().lack.clone_from(&lack);
+        lack.is_some()
+    }
+
+    /// The archive still needs segments of this `origin`, and the last copy has met this `error`.
+    pub(crate) fn note_origin(&self, origin: Option<&Origin>, error: Option<&ArchiveError>) {
+        self.state.borrow_mut().takeover = origin.map(|Origin { url, .. }| {
+            let why = error.map(|it| format!(", and cannot copy them: {}", it.cause()));
+            let problem =
+                format!("the archive still needs segments of {url}{}", why.unwrap_or_default());
+            let cure = "keep that archive until they are copied, when this message ends";
+            Trouble::warning("archive_needs_origin", "archive", problem, cure)
+        });
+    }
+
+    /// Whether a round has succeeded.
+    pub(crate) fn has_archived(&self) -> bool {
+        self.state.borrow().has_archived
+    }
+
     /// Runs a round, and notes how it ends.
     pub(crate) async fn watch(
         &self,
@@ -72,6 +108,7 @@ impl Reporter {
         self.state.borrow_mut().stands_since.get_or_insert_with(Instant::now);
         let ended = round.await;
         let state = &mut *self.state.borrow_mut();
+        state.has_archived |= ended.is_ok();
         match &ended {
             Ok(end) => (state.archived, state.stands_since, state.error) = (*end, None, None),
             Err(error) => state.error = Some(error.cause()),
@@ -96,7 +133,8 @@ impl Reporter {
         report.offset = state.archived;
         let every = loglog::units::format_duration(self.every);
         report.summary = format!("every {every}, with the cursor {}", report.cursor);
-        report.set_troubles(hole.into_iter().chain(standstill).collect());
+        let all = [hole, state.lack.clone(), standstill, state.takeover.clone()];
+        report.set_troubles(all.into_iter().flatten().collect());
         report
     }
 

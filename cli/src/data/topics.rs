@@ -149,9 +149,16 @@ pub fn list(topics: &Value) -> String {
 
 fn describe(topic: &Value) -> String {
     let set = Some(settings(topic)).filter(|it| !it.is_empty());
+    let size = match ["bytes", "archived_bytes"].map(|it| number(&topic[it])) {
+        [all, 0] => about_bytes(all),
+        [all, archived] => {
+            let [local, archived] = [all.saturating_sub(archived), archived].map(about_bytes);
+            format!("{}: {local} on the nodes, {archived} in the archive alone", about_bytes(all))
+        }
+    };
     let about = facts(&[
         ("topic", cell(&topic["name"])),
-        ("size", about_bytes(number(&topic["bytes"]))),
+        ("size", size),
         ("settings", set.unwrap_or_else(|| "all defaults".to_owned())),
     ]);
     format!("{about}\n{}", fields(&topic["ranges"], &["partition", "start", "end"]))

@@ -4,8 +4,9 @@
 //! host's own, so every node fills it, with a cursor of its own. The other nodes try their store
 //! now and then, so that wrong credentials show before a failover.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::convert::Infallible;
+use std::fmt::Display;
 use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -15,11 +16,12 @@ use futures_util::future::{BoxFuture, LocalBoxFuture};
 use loglog::config::ArchiveConfig;
 use loglog_actors::settings::NodeSettings;
 use loglog_actors::{Host, Part};
-use loglog_archive::{Archive, ArchiveError, Archiver, ArchiverEvent};
-use loglog_client::{Client, PartReport, Trouble};
+use loglog_archive::{Archive, ArchiveError, Archiver, ArchiverEvent, Origin};
+use loglog_client::{Client, Offset, PartReport, Trouble};
 use slog::{Logger, info, warn};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
+use super::restored::ORIGIN_FILE;
 use crate::archive::{Reporter, pause_after, round_interval};
 
 /// How late a change of the leader is noticed.
@@ -73,8 +75,34 @@ impl Archiving {
         }
     }
 
+    /// After a restore, it first tells the archive which older segments it must take over.
     async fn open(&self, log: &Client) -> Result<Archiver, ArchiveError> {
-        Archiver::new(log.clone(), &self.url, Some(self.cursor.clone())).await
+        let mut archiver = Archiver::new(log.clone(), &self.url, Some(self.cursor.clone())).await?;
+        let file = self.node.data.dir.join(ORIGIN_FILE);
+        let unusable = |why: &dyn Display| {
+            let why = format!("{}, which names its origin, cannot be used: {why}", file.display());
+            ArchiveError::Unusable { url: self.url.clone(), why }
+        };
+        if file.exists() {
+            let text = std::fs::read(&file).map_err(|it| unusable(&it))?;
+            archiver
+                .set_origin(&serde_json::from_slice(&text).map_err(|it| unusable(&it))?)
+                .await?;
+            std::fs::remove_file(&file).map_err(|it| unusable(&it))?;
+        }
+        Ok(archiver)
+    }
+
+    /// Copies what the archive needs of its origin. Returns whether that is all done.
+    async fn take_over(&self, reporter: &Reporter) -> bool {
+        let known = RefCell::new(None);
+        let tell = |origin: &Origin| {
+            reporter.note_origin(Some(origin), None);
+            known.replace(Some(origin.clone()));
+        };
+        let error = Origin::take_over(&self.url, tell).await.err();
+        reporter.note_origin(known.take().filter(|_| error.is_some()).as_ref(), error.as_ref());
+        error.is_none()
     }
 
     /// Tries the store while another node fills it.
@@ -111,12 +139,37 @@ impl Archiving {
     }
 
     /// Looks for objects that the archive has lost. A store that fails is the rounds' to tell.
-    async fn audit(&self, reporter: &Reporter) -> Infallible {
+    async fn audit(&self, log: &Client, reporter: &Reporter) -> Infallible {
+        let (start, mut is_lacking) = (Cell::new(None), false);
         loop {
-            let holes = async { Some(Archive::open(&self.url).await.ok()?.holes()) };
-            let is_soon = reporter.audit(holes).await || self.is_folder;
+            let holes = async {
+                let archive = Archive::open(&self.url).await.ok()?;
+                start.set(Some(archive.range().start));
+                Some(archive.holes())
+            };
+            let has_hole = reporter.audit(holes).await;
+            match start.take() {
+                Some(Offset::ZERO) => is_lacking = reporter.note_start(Offset::ZERO, None),
+                // Asked after the listing, since holds only move forward.
+                Some(start) if let Ok(holds) = log.holds().await => {
+                    is_lacking = reporter.note_start(start, holds.holds.first());
+                }
+                _ => {}
+            }
+            let is_soon = has_hole || is_lacking || self.is_folder;
             sleep(if is_soon { CHECK_INTERVAL } else { BUCKET_CHECK_INTERVAL }).await;
         }
+    }
+
+    /// Completes the archive of a restored log. That must have its first own object.
+    async fn inherit(&self, reporter: &Reporter) -> Infallible {
+        while !reporter.has_archived() {
+            sleep(LEAD_POLL).await;
+        }
+        while !self.take_over(reporter).await {
+            sleep(RECHECK_INTERVAL).await;
+        }
+        std::future::pending().await
     }
 
     /// Archives until an error comes that waiting does not cure.
@@ -214,7 +267,8 @@ impl Part for Archiving {
                     biased;
                     () = stop.clone() => Some(Ok(())),
                     error = self.fill(&log, &reporter, &host) => Some(Err(error.cause())),
-                    never = self.audit(&reporter) => match never {},
+                    never = self.audit(&log, &reporter) => match never {},
+                    never = self.inherit(&reporter) => match never {},
                     never = reporter.run(&log) => match never {},
                     () = self.until_due_is(false, &host) => None,
                 };

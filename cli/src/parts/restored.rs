@@ -14,6 +14,8 @@ use tokio::time::sleep;
 
 /// It is empty until the old archive's cursors are released.
 pub(crate) const FILE: &str = "restored";
+/// Names the old archive, if topics still need it, until the new one knows that.
+pub(crate) const ORIGIN_FILE: &str = "origin.json";
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
@@ -30,6 +32,12 @@ impl Restored {
 
     /// Tries each node that is no voter yet. Returns what the restore waits for.
     async fn take_in(&self, log: &Client) -> Result<Vec<Trouble>, Error> {
+        // Another leader would begin the new archive without its origin.
+        if self.node.data.dir.join(ORIGIN_FILE).exists() {
+            let problem = "the new archive does not know yet which records lie in the old one";
+            let cure = "check archive.url, and the credentials in this daemon's environment";
+            return Ok(vec![Trouble::warning("restore_incomplete", "archive", problem, cure)]);
+        }
         let (members, mut waits) = (log.members().await?.members, Vec::new());
         for ClusterNode { id, peer, client } in self.node.cluster.nodes.iter().cloned() {
             let done = match members.iter().find(|it| it.node == id.get()) {

@@ -16,12 +16,14 @@ pub(super) struct Target {
     pub(super) cluster: Option<ClusterId>,
     /// Its addresses for peers and for clients, if its configuration has them.
     pub(super) addresses: (String, String),
+    /// Whether its configuration keeps it from serving records from an archive.
+    pub(super) lacks_tier: bool,
 }
 
 impl Target {
     pub(super) fn at(dir: PathBuf) -> Self {
         let node = NodeId::new(1).expect("one is not zero");
-        Self { dir, node, cluster: None, addresses: Default::default() }
+        Self { dir, node, cluster: None, addresses: Default::default(), lacks_tier: false }
     }
 
     /// The node that `file` configures, for the log of the cluster `old` in the archive at `url`.
@@ -29,6 +31,7 @@ impl Target {
         let usage = |message: String| Stop::new(Exit::Usage, message);
         let sources = Sources { file: Some(file.to_owned()), environment: None, set: Vec::new() };
         let effective = sources.load().map_err(|error| usage(error.to_string()))?;
+        let lacks_tier = !effective.parts.archive.serve;
         let (settings, archive) = (effective.config.settings, effective.parts.archive.url);
         let (node, nodes) = (settings.node.id, &settings.cluster.nodes);
         // Two restored nodes with one id would be two logs that pass for one.
@@ -55,6 +58,12 @@ impl Target {
         }
         let own = nodes.iter().find(|it| it.id == node);
         let addresses = own.map(|it| (it.peer.clone(), it.client.clone())).unwrap_or_default();
-        Ok(Self { dir: settings.data.dir, node, cluster: settings.cluster.id, addresses })
+        Ok(Self {
+            dir: settings.data.dir,
+            node,
+            cluster: settings.cluster.id,
+            addresses,
+            lacks_tier,
+        })
     }
 }

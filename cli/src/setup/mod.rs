@@ -55,6 +55,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "URL")]
     archive: Option<String>,
 
+    /// Records of new topics stay on the nodes for so long, such as 1d, and then only in the archive
+    #[arg(long, value_name = "AGE", requires_all = ["kafka", "archive"], value_parser = parse_retention)]
+    tier: Option<u128>,
+
     /// A file with lines such as AWS_ACCESS_KEY_ID=…, for the daemons' environment
     #[arg(long, value_name = "FILE")]
     environment: Option<PathBuf>,
@@ -216,8 +220,13 @@ impl Args {
         if self.kafka {
             text += &format!("\n[kafka]\nlisten = \"{all}:{kafka}\"\n");
         }
-        if let Some(millis) = self.retention {
-            text += &format!("topic_defaults = [\"retention.ms={millis}\"]\n");
+        let mut defaults = Vec::from_iter(self.retention.map(|it| format!("retention.ms={it}")));
+        if let Some(millis) = self.tier {
+            defaults.push("remote.storage.enable=true".to_owned());
+            defaults.push(format!("local.retention.ms={millis}"));
+        }
+        if !defaults.is_empty() {
+            text += &format!("topic_defaults = {}\n", serde_json::json!(defaults));
         }
         if self.streams {
             text += &format!("\n[streams]\nlisten = \"{all}:{streams}\"\n");
@@ -226,13 +235,20 @@ impl Args {
             // A string of JSON is one of TOML, too.
             text += &format!("\n[archive]\nurl = {}\n", serde_json::json!(url));
         }
+        if self.tier.is_some() {
+            text += "serve = true\n";
+        }
         text
     }
 
     fn next_steps(&self, cluster: ClusterId, hosts: &[String]) -> String {
         let dir = self.dir.display();
         let install = |host: &String| {
-            let flag = if self.restore.is_some() && *host == hosts[0] { " --restore" } else { "" };
+            let flag = match (self.restore.is_some() && *host == hosts[0], self.tier) {
+                (false, _) => "",
+                (true, None) => " --restore",
+                (true, Some(_)) => " --restore --from hold",
+            };
             let folder = self.folder_of(host);
             format!(
                 "  scp -r {dir}/{folder} root@{}: && ssh root@{host} ./{folder}/install{flag}\n",
@@ -241,7 +257,7 @@ impl Args {
         };
         let port = if self.second { format!(":{}", self.ports().client) } else { String::new() };
         let endpoints: Vec<_> = hosts.iter().map(|it| in_address(it) + &port).collect();
-        let unlimited = match self.kafka && self.retention.is_none() {
+        let unlimited = match self.kafka && self.retention.or(self.tier).is_none() {
             true => UNLIMITED,
             false => "",
         };

@@ -139,6 +139,19 @@ impl Sequence {
         self.block_bytes + self.loose_bytes
     }
 
+    /// Of the bodies that lie before `offset` in the log. Those of a block that points across it do
+    /// not count.
+    pub fn bytes_before(&self, offset: u64) -> u64 {
+        let of_block = |it: &Block| match &it.summary {
+            summary if it.offset < offset => u64::from(summary.body_bytes),
+            summary if summary.last_at < offset => u64::from(summary.pointed_bytes),
+            _ => 0,
+        };
+        let loose = self.loose.iter().take_while(|row| row.at < offset);
+        let loose = loose.filter(|row| row.pointer().is_some()).map(|row| row.body.len() as u64);
+        self.blocks(0).map(of_block).chain(loose).sum()
+    }
+
     /// The position behind its first rows that all need a byte of the log before `offset`.
     pub fn end_of_first_rows_before(&self, offset: u64) -> Option<i64> {
         let blocks = self.blocks(0).map(|it| (it.summary.last, it.extent().start < offset));

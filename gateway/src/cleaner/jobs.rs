@@ -107,7 +107,7 @@ async fn rewrite<P: Wanted>(
 ) -> Result<(), Setback> {
     let (cleaner, archivable, mut written) = (service.cleaner(), service.archivable(), 0);
     let read = async |run: &Run| match bodies {
-        Bodies::Copied { from } if archivable.contains(&run.id().topic) => {
+        Bodies::Copied { from } if archivable.contains_key(&run.id().topic) => {
             cleaner.read_from(run, from).await
         }
         Bodies::Copied { .. } => cleaner.read(run).await,

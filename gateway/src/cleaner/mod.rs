@@ -21,7 +21,7 @@ mod troubles;
 mod waits;
 mod worker;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -44,6 +44,7 @@ use self::observed::Observed;
 pub(crate) use self::obstacles::PINS;
 pub use self::runs::Run;
 pub use self::sizes::Sizes;
+pub use self::survey::LocalLimits;
 use self::throttle::Throttle;
 use self::waits::Waits;
 pub use self::worker::run;
@@ -68,8 +69,9 @@ pub trait Tenant: Send + Sync + 'static {
     /// Apply waits while `look` runs.
     fn sequences<T>(&self, look: impl FnOnce(&Sequences) -> T) -> T;
 
-    /// The topics whose rows may stay in the archive alone, once the nodes' retention waits.
-    fn archivable(&self) -> BTreeSet<u64>;
+    /// The topics whose rows may stay in the archive alone: once the nodes' retention waits, or
+    /// beyond their own limits.
+    fn archivable(&self) -> BTreeMap<u64, LocalLimits>;
 
     /// How health names a topic or stream, such as `topic 'orders'`.
     fn describe(&self, topic: u64) -> Option<String>;
@@ -328,7 +330,12 @@ impl Cleaner {
 
     /// Whether only the archive has the byte at `offset`.
     pub fn needs_archive(&self, offset: u64) -> bool {
-        self.log.has_archive() && offset < self.report.lock().start.get()
+        offset < self.archived_before()
+    }
+
+    /// Only the archive has the bytes before this offset. Without an archive it is 0.
+    pub fn archived_before(&self) -> u64 {
+        if self.log.has_archive() { self.report.lock().start.get() } else { 0 }
     }
 
     /// Whether a read of this byte would wait for an archive that is known to fail.

@@ -28,14 +28,24 @@ pub(super) struct Piece {
     pub(super) bytes: u64,
     /// `None` for a sum of many blocks, and for the checkpoint, which is copied by writing another.
     pub(super) place: Option<Place>,
-    /// Whether the archive's copy is enough, once the nodes' retention waits for it.
-    pub(super) is_archivable: bool,
+    pub(super) stay: Stay,
+}
+
+/// For how long the nodes must keep a piece that is live.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Stay {
+    #[default]
+    Always,
+    /// Until the nodes' retention waits for it, and the archive has it.
+    UntilOverdue,
+    /// Only until the archive has it.
+    UntilArchived,
 }
 
 impl Piece {
     /// So many bytes, anywhere from `start` on.
     pub(super) const fn anywhere_from(start: Offset, bytes: u64) -> Self {
-        Self { extent: start..Offset::new(u64::MAX), bytes, place: None, is_archivable: false }
+        Self { extent: start..Offset::new(u64::MAX), bytes, place: None, stay: Stay::Always }
     }
 }
 
@@ -158,18 +168,26 @@ impl Facts {
         self.holds.retention_start > self.holds.start && end <= self.holds.retention_start
     }
 
+    /// Whether the archive's copy of a piece would be enough.
+    fn may_leave(&self, piece: &Piece) -> bool {
+        match piece.stay {
+            Stay::Always => false,
+            Stay::UntilOverdue => self.is_overdue(piece.extent.end),
+            Stay::UntilArchived => true,
+        }
+    }
+
     /// The hold follows only from applied entries and a whole checkpoint (rule 2).
     fn take_stock(&self, mut pieces: Vec<Piece>) -> Plan {
         let Self { sizes, holds, held, archived, .. } = self;
         let replay_from = self.usable_checkpoint().map_or(held.hold, |it| it.replay_from);
         pieces.push(Piece::anywhere_from(replay_from, self.checkpoint_bytes()));
         let on_nodes_only =
-            pieces.iter().filter(|it| !it.is_archivable && it.extent.end > held.hold);
+            pieces.iter().filter(|it| it.stay == Stay::Always && it.extent.end > held.hold);
         let hold_max = on_nodes_only.map(|it| it.extent.start.max(held.hold)).min();
-        pieces.retain(|Piece { extent, is_archivable, .. }| {
+        pieces.retain(|piece @ Piece { extent, .. }| {
             let is_archived = archived.start <= extent.start && extent.end <= archived.end;
-            extent.end > held.hold
-                && !(*is_archivable && is_archived && self.is_overdue(extent.end))
+            extent.end > held.hold && !(is_archived && self.may_leave(piece))
         });
         pieces.sort_by_key(|it| it.extent.start);
         let oldest = pieces.first().map_or(self.applied, |it| it.extent.start.min(self.applied));
@@ -319,9 +337,8 @@ impl Facts {
         let reach = (holds.start + Length::new(sizes.ahead())).max(self.last_segment_end);
         let end = reach.min(holds.retention_start);
         // What lies before `archived` never gets there, unless it is copied.
-        let waits_for_archive = |it: &Piece| {
-            it.is_archivable && self.is_overdue(it.extent.end) && archived.start <= it.extent.start
-        };
+        let waits_for_archive =
+            |it: &Piece| self.may_leave(it) && archived.start <= it.extent.start;
         let mut overdue = plan.pieces.iter().take_while(|it| it.extent.start < end);
         if end <= holds.start || overdue.any(waits_for_archive) {
             Offset::ZERO

@@ -3,12 +3,12 @@
 //! Apply waits meanwhile. So it takes a time that grows with the sequences, and not with the
 //! blocks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use loglog_client::Offset;
 
-use super::plan::Piece;
+use super::plan::{Piece, Stay};
 use super::sizes::Sizes;
 use crate::blocks::{Outline, Part, Sequence, SequenceId, Sequences};
 
@@ -21,14 +21,47 @@ const BLOCKS_MAX: usize = 2048;
 /// A position in a sequence.
 pub(super) type Place = (SequenceId, i64);
 
+/// How much of a topic the nodes must keep once the archive has it. The default is all.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LocalLimits {
+    /// The rows that were appended from this offset on.
+    pub appended_from: u64,
+    /// The newest so many bytes of each sequence.
+    pub bytes: Option<u64>,
+}
+
+impl LocalLimits {
+    /// Whether all rows of the block that ends at position `last` lie beyond one of the limits.
+    fn are_passed(self, sequence: &Sequence, last: i64) -> Option<bool> {
+        let block = &sequence.blocks(last).next()?.summary;
+        let newest = match sequence.loose(0).next_back() {
+            Some(row) => row.bytes_so_far,
+            None => sequence.blocks(last).next_back()?.summary.bytes_so_far,
+        };
+        let behind = newest.saturating_sub(block.bytes_so_far);
+        Some(block.last_at < self.appended_from || self.bytes.is_some_and(|max| behind >= max))
+    }
+}
+
 /// What a survey must know beside the sequences.
 pub(super) struct Scope<'a> {
     pub(super) sizes: Sizes,
     pub(super) hold: Offset,
-    /// The topics whose overdue rows may stay in the archive alone.
-    pub(super) archivable: &'a BTreeSet<u64>,
+    /// The topics whose rows may stay in the archive alone.
+    pub(super) archivable: &'a BTreeMap<u64, LocalLimits>,
     /// The search for small blocks goes on here.
     pub(super) small_from: Place,
+}
+
+impl Scope<'_> {
+    fn stay_of(&self, sequences: &Sequences, Part { id, last, .. }: &Part) -> Stay {
+        let Some(limits) = self.archivable.get(&id.topic) else { return Stay::Always };
+        let sequence = Some(id).filter(|_| *limits != LocalLimits::default());
+        match sequence.and_then(|id| limits.are_passed(sequences.get(*id)?, *last)) {
+            Some(true) => Stay::UntilArchived,
+            _ => Stay::UntilOverdue,
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -82,16 +115,16 @@ impl Survey {
 
     /// Lists what two rounds can copy, and sums up the rest.
     fn add_blocks(&mut self, sequences: &Sequences, scope: &Scope) {
-        let is_archivable = |part: &Part| scope.archivable.contains(&part.id.topic);
         let (mut count, mut bytes) = (0, 0);
         let Outline { parts, rest, moved_bytes } = sequences.outline(scope.hold, |part| {
-            let needs_copy = part.extent.end > scope.hold && !is_archivable(part);
+            let needs_copy =
+                part.extent.end > scope.hold && !scope.archivable.contains_key(&part.id.topic);
             (count, bytes) = (count + 1, bytes + if needs_copy { part.bytes } else { 0 });
             count < BLOCKS_MAX && bytes < 2 * scope.sizes.round()
         });
         self.moved_bytes = moved_bytes;
         self.pieces.extend(parts.into_iter().map(|part| Piece {
-            is_archivable: is_archivable(&part),
+            stay: scope.stay_of(sequences, &part),
             extent: part.extent,
             bytes: part.bytes,
             place: Some((part.id, part.last)),
@@ -107,8 +140,8 @@ impl Survey {
         if let Some((first, extent)) = sequence.loose_pointers() {
             let extent = Offset::new(extent.start)..Offset::new(extent.end);
             self.oldest = self.oldest.into_iter().chain([(extent.start, id)]).min();
-            let is_archivable = scope.archivable.contains(&id.topic);
-            self.pieces.push(Piece { extent, bytes, place: Some((id, first)), is_archivable });
+            let stay = scope.archivable.get(&id.topic).map_or(Stay::Always, |_| Stay::UntilOverdue);
+            self.pieces.push(Piece { extent, bytes, place: Some((id, first)), stay });
         }
         if sequence.loose_bytes() >= scope.sizes.block() as u64 {
             self.loose.push((id, false));

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::archive::Needs;
 use super::idle::Idle;
 use super::obstacles::{NOT_FREED, Obstacles, is_stuck};
-use super::plan::{Facts, Plan, Saved, Wished, plan};
+use super::plan::{Facts, Plan, Saved, Stay, Wished, plan};
 use super::sizes::Sizes;
 use super::survey::{self, Place, Scope, Survey};
 use super::{Cleaner, Purpose, Report, Setback, Tenant, Wish, jobs};
@@ -259,10 +259,12 @@ impl<S: Tenant> Worker<S> {
             service.sequences(|it| (Survey::of(it, &scope), survey::topic_in(it, &missing)));
         self.small_from = survey.small_from;
         let alone = survey.oldest.map(|(oldest, _)| oldest.get()..holds.start.get());
+        let mut leaving = survey.pieces.iter().filter(|it| it.stay == Stay::UntilArchived);
         let archived = cleaner.archive.want(Needs {
             alone: alone.filter(|it| !it.is_empty()),
             hold: held.hold.get(),
-            waits: holds.retention_start > held.hold && !archivable.is_empty(),
+            waits: (holds.retention_start > held.hold && !archivable.is_empty())
+                || leaving.any(|it| it.extent.end > held.hold),
         });
         let saved = self.saved();
         let reach = holds.start + Length::new(sizes.ahead() - 1);

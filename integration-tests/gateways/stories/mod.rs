@@ -19,6 +19,8 @@ use crate::shape::Shape;
 pub(crate) enum Story {
     /// All kinds of clients work through all kinds of faults
     Storm,
+    /// A storm in which most of the cold topic lies in the archive alone
+    Tier,
     /// Daemons stand still in turn, while the others copy and trim
     Thaw,
     /// A pass of compaction is due on a disk that is three quarters full
@@ -42,6 +44,7 @@ impl Story {
     pub(crate) async fn tell(self, world: World, seed: u64, time: Duration) -> Checked<String> {
         match self {
             Self::Storm => storm::tell(world, time).await,
+            Self::Tier => storm::tier(world, time).await,
             Self::Thaw => thaw::tell(world, time).await,
             Self::Compaction => space::compaction(world).await,
             Self::ColdData => space::cold_data(world).await,

@@ -4,6 +4,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use loglog_client::checkpoint::KAFKA;
 use loglog_sim::World;
 use rand::Rng;
 use rand::seq::IndexedRandom as _;
@@ -14,7 +15,7 @@ use crate::clients::records::{self, Producer};
 use crate::clients::{groups, http, impatient, streams, transactions};
 use crate::daemons;
 use crate::faults::Weather;
-use crate::model::{Checked, Fate, Lifetime, Partition, Progress, Stream};
+use crate::model::{Checked, Fate, Lifetime, Partition, Progress, Stream, require};
 use crate::scene::Scene;
 use crate::shape::{HOT_BYTES, SEGMENT, Shape, UNIT};
 
@@ -29,16 +30,39 @@ struct Data {
 
 pub(super) async fn tell(world: World, time: Duration) -> Checked<String> {
     let shape = Shape::draw(&mut world.chance("shape"));
+    rage(&mut Scene::begin(world, shape).await?, &ENDLESS, time).await
+}
+
+/// The same, but most of the cold topic lies in the archive alone.
+pub(super) async fn tier(world: World, time: Duration) -> Checked<String> {
+    let mut chance = world.chance("shape");
+    let mut shapes = std::iter::repeat_with(|| Shape::draw(&mut chance));
+    let shape = shapes.find(|it| it.has_archive && it.cold_topic >= 50 * UNIT).unwrap();
+    let local = (chance.random_range(0..4) * UNIT).to_string();
+    let settings =
+        [ENDLESS[0], ("remote.storage.enable", "true"), ("local.retention.bytes", &local)];
     let mut scene = Scene::begin(world, shape).await?;
-    let data = Rc::new(Data::draw(&scene));
-    data.create(&mut scene).await?;
-    data.start_clients(&mut scene);
+    let summary = rage(&mut scene, &settings, time).await?;
+    let local = scene.holds().await?.get(KAFKA).unwrap().live_bytes;
+    require!(local < shape.cold_topic / 2, "untried: the nodes keep {local} bytes of topics");
+    Ok(summary)
+}
+
+/// The cold topic has these `settings`.
+async fn rage(
+    scene: &mut Scene,
+    settings: &[(&'static str, &str)],
+    time: Duration,
+) -> Checked<String> {
+    let data = Rc::new(Data::draw(scene));
+    data.create(scene, settings).await?;
+    data.start_clients(scene);
 
     let mut weather = Weather::default();
-    weather.rage(&mut scene, time).await?;
+    weather.rage(scene, time).await?;
     scene.until_all_progress().await?;
     if scene.cluster.chance.random_ratio(1, 3) {
-        weather.outage(&mut scene).await?;
+        weather.outage(scene).await?;
         scene.until_all_progress().await?;
     }
     scene.model.is_closed.set(true);
@@ -46,8 +70,8 @@ pub(super) async fn tell(world: World, time: Duration) -> Checked<String> {
 
     scene.until("swollen", async |scene| data.excess(scene).await).await?;
     scene.until_healthy().await?;
-    data.read_whole(&mut scene).await?;
-    summary(&scene, &data, &weather).await
+    data.read_whole(scene).await?;
+    summary(scene, &data, &weather).await
 }
 
 impl Data {
@@ -73,11 +97,13 @@ impl Data {
     }
 
     /// Creates the topics and streams, and writes the cold data.
-    async fn create(self: &Rc<Self>, scene: &mut Scene) -> Checked {
+    async fn create(self: &Rc<Self>, scene: &mut Scene, cold: &[(&'static str, &str)]) -> Checked {
         let data = Rc::clone(self);
+        let cold: Vec<_> = cold.iter().map(|(name, value)| (*name, value.to_string())).collect();
         scene.start("operator", async move |caller| {
             let (mut link, hot_bytes) = (Link::new(caller, Target::Any, 30), HOT_BYTES.to_string());
-            link.create(groups::INPUT, 2, &ENDLESS).await?;
+            let cold: Vec<_> = cold.iter().map(|(name, value)| (*name, value.as_str())).collect();
+            link.create(groups::INPUT, 2, &cold).await?;
             link.create("hot", 2, &[("retention.bytes", &hot_bytes)]).await?;
             let compacted = [
                 ("cleanup.policy", "compact"),

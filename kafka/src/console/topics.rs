@@ -13,9 +13,11 @@ use crate::store::replica::Replica;
 use crate::store::reports;
 
 pub(super) async fn list(asked: &Asked<'_>) -> Answer {
+    let (traffic, before) =
+        (&asked.service.metrics.traffic, asked.gateway.cleaner.archived_before());
     let report = |replica: &Replica, name: &str, topic: &Topic| {
         asked.permissions().sees_topic(name).then(|| {
-            let report = reports::topic(replica, &asked.service.metrics.traffic, name, topic);
+            let report = reports::topic(replica, traffic, name, topic, before);
             let work = report.totals.work;
             (report, work)
         })
@@ -24,11 +26,12 @@ pub(super) async fn list(asked: &Asked<'_>) -> Answer {
 }
 
 pub(super) fn describe(asked: &Asked<'_>) -> Found {
+    let (traffic, before) =
+        (&asked.service.metrics.traffic, asked.gateway.cleaner.archived_before());
     let (name, replica) = (asked.question.required::<String>("name")?, asked.gateway.replica());
     asked.question.caller.may_see_topic(&name)?;
     let topic = replica.state.topics.get(&name).map_err(|_| no_topic(&name))?;
-    let mut described =
-        json!(reports::topic(&replica, &asked.service.metrics.traffic, &name, topic));
+    let mut described = json!(reports::topic(&replica, traffic, &name, topic, before));
     let ranges = topic.partition_ids().filter_map(|id| {
         let bounds = replica.bounds_of(id)?;
         Some(json!({ "partition": id.index, "start": bounds.start, "end": bounds.end }))

@@ -1,16 +1,17 @@
 //! What the gateway gives to the cleaner: its partitions, checkpoints, and two jobs of its own.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use loglog_client::checkpoint::Checkpoint;
 use loglog_gateway::blocks::Sequences;
-use loglog_gateway::cleaner::{Cleaner, Purpose, Report, Setback, Tenant};
+use loglog_gateway::cleaner::{Cleaner, LocalLimits, Purpose, Report, Setback, Tenant};
 
 use crate::duties::compaction::Compactor;
 use crate::gateway::Gateway;
 use crate::gateway::checkpoint;
 use crate::state::command::Command;
+use crate::state::settings::Settings;
 use crate::v1::inherit::{self, Migration};
 
 /// Steps for inherited rows in one round. A round looks at all partitions, and each needs a step.
@@ -26,10 +27,13 @@ impl Gateway {
     /// Before the hold passes a live record, all gateways must know that they need the archive.
     fn must_announce_archive(&self, report: &Report) -> bool {
         let state = &self.replica().state;
+        let may_leave = |it: &Settings| {
+            (report.overdue_before.is_some() && it.is_archivable())
+                || it.local_ms().or(it.local_bytes()).is_some()
+        };
         self.log.has_archive()
-            && report.overdue_before.is_some()
             && !state.cleaning.uses_archive()
-            && state.topics.all().values().any(|it| it.settings.is_archivable())
+            && state.topics.all().values().any(|it| may_leave(&it.settings))
     }
 }
 
@@ -44,13 +48,17 @@ impl Tenant for Gateway {
         look(&self.replica().state.sequences)
     }
 
-    fn archivable(&self) -> BTreeSet<u64> {
+    fn archivable(&self) -> BTreeMap<u64, LocalLimits> {
         let state = &self.replica().state;
         if !self.log.has_archive() || !state.cleaning.uses_archive() {
-            return BTreeSet::new();
+            return BTreeMap::new();
         }
-        let topics = state.topics.all().values();
-        topics.filter(|it| it.settings.is_archivable()).map(|it| it.id).collect()
+        let limits = |it: &Settings| LocalLimits {
+            appended_from: it.local_ms().map_or(0, |age| state.clock.older_than(age)),
+            bytes: it.local_bytes(),
+        };
+        let topics = state.topics.all().values().filter(|it| it.settings.is_archivable());
+        topics.map(|it| (it.id, limits(&it.settings))).collect()
     }
 
     fn describe(&self, topic: u64) -> Option<String> {

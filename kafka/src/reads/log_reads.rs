@@ -5,7 +5,7 @@ use std::sync::Arc;
 use loglog_gateway::blocks::{Block, Bodies, ReadError, Row, load_bodies, read_bodies};
 use loglog_ingress::Owner;
 use loglog_platform::machine;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::error::{Code, Refusal, Verdict};
 use crate::gateway::{Gateway, LOG_WAIT, timed_out};
@@ -68,6 +68,19 @@ pub(crate) async fn bodies_of(asker: Asker<'_>, block: &Block) -> Verdict<Bodies
         read_bodies(&asker.gateway.log, block).await
     };
     within_time(asker.gateway, block.offset, reading).await
+}
+
+/// Gives up `reading` at the `deadline`, if there is one.
+pub(crate) async fn from_archive_until<T>(
+    gateway: &Gateway,
+    deadline: Option<Instant>,
+    reading: impl Future<Output = Verdict<T>>,
+) -> Verdict<T> {
+    let Some(deadline) = deadline else { return reading.await };
+    timeout_at(deadline, reading).await.unwrap_or_else(|_| {
+        gateway.cleaner.doubt_archive();
+        Err(Refusal::new(Code::KafkaStorageError, "the archive has not answered in time"))
+    })
 }
 
 /// Rule 6: the client gets an error, and asks again. By then the gateway knows where trimmed rows

@@ -54,6 +54,8 @@ pub(super) const READ_COMMITTED: i8 = 1;
 const RIGHTS_INTERVAL: Duration = Duration::from_secs(1);
 /// A consumer that must do with smaller answers is slowed down as if it waited for memory.
 const SCANT_BYTES: usize = 1 << 20;
+/// A Fetch waits at least so long for the archive, even if its other partitions wait meanwhile.
+const ARCHIVE_WAIT_MIN: Duration = Duration::from_secs(1);
 
 /// What a request asks for, as far as its caller may read it.
 #[derive(Clone)]
@@ -219,7 +221,7 @@ async fn collect(
         let has_more = plan.has_more;
         let (session, next) = (call.session, next_blocks(call.session, query, &plan));
         read_ahead::begin(&session.gateway, &session.service, session.owner(), next);
-        let (found, mut has_gap) = (load(call, plan).await, false);
+        let (found, mut has_gap) = (load(call, plan, query.until).await, false);
         for (at, fetched) in found.iter().enumerate() {
             let Ok(fetched) = fetched else { continue };
             let offsets = (query.wanted[at].offset, fetched.bounds.end_for(query.reads_committed));
@@ -480,6 +482,11 @@ impl Plan {
 }
 
 impl Unread {
+    /// The first offset of the log that it needs.
+    fn oldest(&self) -> Option<u64> {
+        self.blocks.iter().chain(&self.next).map(|it| it.extent().start).min()
+    }
+
     /// Returns either runs or rows. Aborts are compared with rows.
     async fn read(&self, session: &Session, has_aborts: bool) -> Verdict<(Vec<Bytes>, Vec<Row>)> {
         if has_aborts || !self.blocks.iter().all(replays::is_suited) {
@@ -536,9 +543,25 @@ fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
 }
 
 /// Gets the batches that lie in the log. A partition ends before the first that cannot be had.
-async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec<Verdict<Fetched>> {
+///
+/// If some partitions need the archive and others do not, the former fail once the request's time
+/// is over `until`. Their downloads go on for the next request.
+async fn load(
+    call: &Call<'_>,
+    Plan { mut partitions, unread, .. }: Plan,
+    until: Instant,
+) -> Vec<Verdict<Fetched>> {
+    let (gateway, asker) = (&call.session.gateway, call.session.asker());
+    let archived_before = gateway.cleaner.archived_before();
+    let is_archived = |it: &Unread| it.oldest().is_some_and(|it| it < archived_before);
+    let is_mixed = unread.iter().filter(|it| is_archived(it)).count() < partitions.len();
+    let deadline = is_mixed.then(|| until.max(Instant::now() + ARCHIVE_WAIT_MIN));
+
     let has_aborts = |at: usize| partitions[at].as_ref().is_ok_and(|it| !it.aborts.is_empty());
-    let reading = join_all(unread.iter().map(|it| it.read(call.session, has_aborts(it.partition))));
+    let reading = join_all(unread.iter().map(|it| {
+        let reading = it.read(call.session, has_aborts(it.partition));
+        log_reads::from_archive_until(gateway, deadline.filter(|_| is_archived(it)), reading)
+    }));
     for (unread, read) in unread.iter().zip(reading.await) {
         match (&mut partitions[unread.partition], read) {
             (Ok(fetched), Ok(read)) => (fetched.runs, fetched.rows) = read,
@@ -547,8 +570,13 @@ async fn load(call: &Call<'_>, Plan { mut partitions, unread, .. }: Plan) -> Vec
         }
     }
     let rows = partitions.iter_mut().flatten().flat_map(|it| &mut it.rows);
-    let rows = rows.filter(|row| matches!(row.body, Body::InLog { .. })).collect();
-    let loaded = log_reads::load(call.session.asker(), rows).await;
+    let rows = rows.filter(|row| matches!(row.body, Body::InLog { .. }));
+    let (archived, on_nodes): (Vec<_>, _) = rows.partition(|row| row.at < archived_before);
+    let mut loaded = log_reads::load(asker, on_nodes).await;
+    if !archived.is_empty() {
+        let reading = Box::pin(log_reads::load(asker, archived));
+        loaded = loaded.and(log_reads::from_archive_until(gateway, deadline, reading).await);
+    }
     for partition in &mut partitions {
         let Ok(Fetched { runs, rows, aborts, .. }) = partition else { continue };
         match rows.iter().position(|row| matches!(row.body, Body::InLog { .. })) {

@@ -41,6 +41,7 @@ pub(crate) async fn check(service: &Service, may_know: bool) -> Result<Health, S
     let lag = survey.lag_max.map(|lag| format!(", largest lag {lag}")).unwrap_or_default();
     troubles.extend(shared_addresses(&replica.state.brokers));
     troubles.extend(loss(&survey, may_know));
+    troubles.extend(survey.tiered.as_deref().and_then(|it| missing_tier(&gateway, it, may_know)));
     troubles.extend(service.rollouts.troubles(&replica.state.groups, may_know));
     Ok(Health {
         space: gateway.cleaner.space(),
@@ -92,6 +93,15 @@ fn shared_addresses(brokers: &Brokers) -> impl Iterator<Item = Trouble> {
             kafka.more_listeners or --advertise. A load balancer belongs only in bootstrap.servers";
         Trouble::error("address_shared", format_args!("address {address}"), problem, cure)
     })
+}
+
+fn missing_tier(gateway: &Gateway, topic: &str, may_know: bool) -> Option<Trouble> {
+    let what = if may_know { format!("topic '{topic}'") } else { "a topic".to_owned() };
+    let problem =
+        format!("{what} has remote.storage.enable=true, but all its records stay on the disks");
+    let cure = "set archive.url and archive.serve on all nodes, and name the archive in the \
+        --endpoints of separate gateways. Or take that setting from the topic";
+    (!gateway.log.has_archive()).then(|| Trouble::warning("tier_missing", "topics", problem, cure))
 }
 
 fn loss(survey: &Survey, may_know: bool) -> Option<Trouble> {

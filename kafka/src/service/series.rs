@@ -68,6 +68,8 @@ fn add_topics(out: &mut Text, survey: &Survey, traffic: &Traffic, seen: &Permiss
     };
     let help = "Bytes of the batches that a topic holds. All gateways report the same";
     family("topic_size_bytes", "gauge", help, |it, _| it.bytes);
+    let help = "The part of a topic's bytes that lies in the archive alone";
+    family("topic_archived_bytes", "gauge", help, |it, _| it.archived_bytes);
     let help = "Sum of the end offsets of a topic's partitions. All gateways report the same";
     family("topic_end_offset", "gauge", help, |it, _| it.end);
     let help = "Records of a topic that this gateway has acknowledged to producers";

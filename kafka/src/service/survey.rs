@@ -11,7 +11,6 @@ use crate::gateway::Gateway;
 use crate::limits::LAG_SERIES_MAX;
 use crate::service::Service;
 use crate::store::lag::{self, Backlog};
-use crate::store::replica::Replica;
 use crate::store::reports::Totals;
 use crate::store::slices::{self, Walk};
 
@@ -24,6 +23,8 @@ const INTERVAL_PER_SLICE: Duration = Duration::from_millis(50);
 pub(crate) struct Survey {
     /// The one that has ever got the most bytes comes first. All gateways agree on that order.
     pub(crate) topics: Vec<(String, Totals)>,
+    /// The first topic that asks for a tier.
+    pub(crate) tiered: Option<String>,
     /// Each group, and the number of its members.
     pub(crate) groups: Vec<(Arc<str>, usize)>,
     /// The [`LAG_SERIES_MAX`] worst: first those with a loss, and then the largest.
@@ -52,7 +53,7 @@ impl Survey {
     /// `None` if the state is too large for one slice.
     pub(crate) fn at_once(gateway: &Gateway) -> Option<Self> {
         let mut draft = Draft::default();
-        draft.step(&gateway.replica());
+        draft.step(gateway);
         draft.groups.has_ended().then(|| draft.finish())
     }
 
@@ -60,7 +61,7 @@ impl Survey {
         let mut draft = Draft::default();
         while !draft.groups.has_ended() {
             slices::pause().await;
-            draft.step(&gateway.replica());
+            draft.step(gateway);
             // In batches, so that each backlog is compared only a few times.
             if draft.found.backlogs.len() >= 2 * LAG_SERIES_MAX {
                 draft.found.keep_worst();
@@ -83,11 +84,16 @@ impl Survey {
 }
 
 impl Draft {
-    fn step(&mut self, replica: &Replica) {
+    fn step(&mut self, gateway: &Gateway) {
+        let archived_before = gateway.cleaner.archived_before();
+        let replica = &*gateway.replica();
         let Self { topics, groups, found } = self;
         found.slices += 1;
         topics.step(replica.state.topics.all(), |name, topic| {
-            let totals = Totals::of(replica, topic);
+            let totals = Totals::of(replica, topic, archived_before);
+            if found.tiered.is_none() && topic.settings.is_tiered() {
+                found.tiered = Some(name.to_owned());
+            }
             found.topics.push((name.to_owned(), totals));
             Some(totals.work)
         });

@@ -26,6 +26,9 @@ const COMPACTION_LAG_MS: &str = "min.compaction.lag.ms";
 const COMPACTION_LAG_MAX_MS: &str = "max.compaction.lag.ms";
 const DIRTY_RATIO: &str = "min.cleanable.dirty.ratio";
 const TOMBSTONE_MS: &str = "delete.retention.ms";
+const TIER: &str = "remote.storage.enable";
+const LOCAL_MS: &str = "local.retention.ms";
+const LOCAL_BYTES: &str = "local.retention.bytes";
 const TIME_TYPE: &str = "message.timestamp.type";
 const TIME_AFTER_MS: &str = "message.timestamp.after.max.ms";
 const TIME_BEFORE_MS: &str = "message.timestamp.before.max.ms";
@@ -74,8 +77,8 @@ const KNOWN: [(&str, &str, Allowed); 35] = [
     ("follower.replication.throttled.replicas", "", Allowed::Anything),
     ("index.interval.bytes", "4096", Allowed::Anything),
     ("leader.replication.throttled.replicas", "", Allowed::Anything),
-    ("local.retention.bytes", "-2", Allowed::Anything),
-    ("local.retention.ms", "-2", Allowed::Anything),
+    (LOCAL_BYTES, "-2", Allowed::Anything),
+    (LOCAL_MS, "-2", Allowed::Anything),
     (COMPACTION_LAG_MAX_MS, NO_LIMIT, Allowed::Anything),
     ("message.downconversion.enable", "false", Allowed::Anything),
     ("message.format.version", "3.0-IV1", Allowed::Anything),
@@ -83,7 +86,7 @@ const KNOWN: [(&str, &str, Allowed); 35] = [
     ("min.insync.replicas", "1", Allowed::Anything),
     ("preallocate", "false", Allowed::Anything),
     ("remote.log.copy.disable", "false", Allowed::Anything),
-    ("remote.storage.enable", "false", Allowed::Anything),
+    (TIER, "false", Allowed::Anything),
     ("segment.bytes", "1073741824", Allowed::Anything),
     ("segment.index.bytes", "10485760", Allowed::Anything),
     ("segment.jitter.ms", "0", Allowed::Anything),
@@ -315,7 +318,22 @@ impl Settings {
 
     /// Whether the archive's copy is enough for records that are beyond the nodes' retention.
     pub(crate) fn is_archivable(&self) -> bool {
-        !self.is_kept() || self.get("remote.storage.enable").eq_ignore_ascii_case("true")
+        !self.is_kept() || self.is_tiered()
+    }
+
+    /// Whether it asks for its older records to lie in the archive alone.
+    pub(crate) fn is_tiered(&self) -> bool {
+        self.get(TIER).eq_ignore_ascii_case("true")
+    }
+
+    /// Older records need not stay on the nodes.
+    pub(crate) fn local_ms(&self) -> Option<u64> {
+        self.limit(LOCAL_MS).filter(|_| self.is_tiered())
+    }
+
+    /// No more of a partition need stay on the nodes.
+    pub(crate) fn local_bytes(&self) -> Option<u64> {
+        self.limit(LOCAL_BYTES).filter(|_| self.is_tiered())
     }
 
     pub(crate) fn min_compaction_lag_ms(&self) -> u64 {

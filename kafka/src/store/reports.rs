@@ -21,6 +21,8 @@ pub(crate) struct Totals {
     pub(crate) offsets: u64,
     /// The bytes of its batches. Those from before the switch count once they lie in blocks.
     pub(crate) bytes: u64,
+    /// Those of them that lie in the archive alone, to within a block of each partition.
+    pub(crate) archived_bytes: u64,
     /// The offsets that it has ever given out.
     pub(crate) end: u64,
     /// Of all batches that it has ever had.
@@ -45,7 +47,7 @@ pub(crate) struct TopicReport {
     pub(crate) sent_bytes: u64,
     /// Whether it is compacted or endless.
     pub(crate) kept: bool,
-    /// The oldest offset of the log that it needs. An archive may be shortened up to there.
+    /// The oldest offset of the log that it needs.
     pub(crate) oldest_log_offset: Option<u64>,
     /// What was set for it.
     pub(crate) settings: BTreeMap<String, String>,
@@ -97,12 +99,15 @@ impl Place {
 }
 
 impl Totals {
-    pub(crate) fn of(replica: &Replica, topic: &Topic) -> Self {
+    /// Only the archive has the log before the offset `archived_before`.
+    pub(crate) fn of(replica: &Replica, topic: &Topic, archived_before: u64) -> Self {
         let (state, mut sum) = (&replica.state, Self::default());
         for id in topic.partition_ids() {
             let held = replica.offsets_of(id).unwrap_or_default();
             sum.offsets += held.end.abs_diff(held.start);
             sum.bytes += bytes(replica, id);
+            let sequence = state.sequences.get(id).filter(|_| archived_before > 0);
+            sum.archived_bytes += sequence.map_or(0, |it| it.bytes_before(archived_before));
             sum.end += held.end.unsigned_abs();
             sum.appended_bytes += state.topics.partitions().get(&id).map_or(0, |it| it.bytes);
             sum.work += 1 + state.sequences.get(id).map_or(0, |it| it.blocks(0).count());
@@ -123,6 +128,7 @@ pub(crate) fn topic(
     traffic: &Traffic,
     name: &str,
     topic: &Topic,
+    archived_before: u64,
 ) -> TopicReport {
     let set = topic.settings.all().filter(|(.., is_set)| *is_set);
     let replicas = Some(topic.settings.replicas()).filter(|it| *it > 1);
@@ -132,7 +138,7 @@ pub(crate) fn topic(
     let pointers = sequences().filter_map(|it| it.loose(0).find_map(Row::pointer));
     let sent = traffic.of(name).outgoing;
     TopicReport {
-        totals: Totals::of(replica, topic),
+        totals: Totals::of(replica, topic, archived_before),
         sent_records: sent.records,
         sent_bytes: sent.bytes,
         oldest_log_offset: blocks().map(Block::extent).chain(pointers).map(|it| it.start).min(),

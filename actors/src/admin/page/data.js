@@ -70,7 +70,10 @@ const TOPICS = [
   flow("In", "in", "end", "appended_bytes"),
   flow("Out, this node", "out", "sent_records", "sent_bytes"),
   figure("Offsets", (it) => count(it.offsets)),
-  figure("Size", (it) => bytes(it.bytes)),
+  figure("Size", ({ bytes: all, archived_bytes: archived }) => {
+    if (!archived) return bytes(all);
+    return make("span", {}, `${bytes(all)} `, make("small", {}, `${bytes(archived)} archived`));
+  }),
 ];
 const GROUPS = [
   column("Group", "name", (it) => link({ group: it.name }, name(it.name))),

@@ -51,7 +51,7 @@ impl Facts {
 
 fn piece(extent: Range<u64>) -> Piece {
     let (bytes, place) = (extent.end - extent.start, Some((SequenceId::default(), 0)));
-    Piece { extent: at(extent.start)..at(extent.end), bytes, place, is_archivable: false }
+    Piece { extent: at(extent.start)..at(extent.end), bytes, place, stay: Stay::Always }
 }
 
 /// A piece in each 100 bytes of the range, of which so many tenths are live.
@@ -224,18 +224,21 @@ fn policy_5_retention_causes_a_costly_copy_only_for_a_users_entry_and_once_a_day
 }
 
 #[test]
-fn the_hold_passes_an_archivable_piece_once_it_is_overdue_and_archived() {
-    let hold = |retention_start, archived: Range<u64>, is_archivable| {
-        let pieces = vec![Piece { is_archivable, ..piece(100..200) }, piece(1900..1950)];
+fn the_hold_passes_a_piece_once_it_may_leave_and_is_archived() {
+    let hold = |retention_start, archived: Range<u64>, stay| {
+        let pieces = vec![Piece { stay, ..piece(100..200) }, piece(1900..1950)];
         let archived = at(archived.start)..at(archived.end);
         let plan = plan(&Facts { archived, ..facts(2000).with_retention(retention_start) }, pieces);
         (plan.hold.get(), plan.copies.before.get())
     };
-    assert_eq!(hold(1500, 0..200, true), (1900, 0));
-    assert_eq!(hold(1500, 0..199, true), (100, 0), "it waits for the archiver");
-    assert_eq!(hold(1500, 101..2000, true), (100, 1500), "the archive has lost it");
-    assert_eq!(hold(0, 0..2000, true), (100, 0));
-    assert_eq!(hold(1500, 0..2000, false), (100, 1500));
+    assert_eq!(hold(1500, 0..200, Stay::UntilOverdue), (1900, 0));
+    assert_eq!(hold(1500, 0..199, Stay::UntilOverdue), (100, 0), "it waits for the archiver");
+    assert_eq!(hold(1500, 101..2000, Stay::UntilOverdue), (100, 1500), "the archive has lost it");
+    assert_eq!(hold(0, 0..2000, Stay::UntilOverdue), (100, 0));
+    assert_eq!(hold(1500, 0..2000, Stay::Always), (100, 1500));
+    assert_eq!(hold(0, 0..200, Stay::UntilArchived), (1900, 0));
+    assert_eq!(hold(0, 0..199, Stay::UntilArchived), (100, 0));
+    assert_eq!(hold(0, 101..2000, Stay::UntilArchived), (100, 0));
 }
 
 #[test]

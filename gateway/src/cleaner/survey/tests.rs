@@ -12,8 +12,16 @@ fn directory(count: i64, partitions: i64, are_small: Range<i64>) -> Sequences {
     for number in 0..count {
         let id = SequenceId { topic: 1, index: (number % partitions).try_into().unwrap() };
         let length = if are_small.contains(&number) { 1 << 10 } else { 1 << 20 };
-        let summary = Summary { base: number, last: number, length, ..Summary::default() };
         let offset = number.cast_unsigned() * MIB;
+        let (last_at, bytes_so_far) = (offset, (number / partitions + 1).cast_unsigned() * MIB);
+        let summary = Summary {
+            base: number,
+            last: number,
+            length,
+            last_at,
+            bytes_so_far,
+            ..Summary::default()
+        };
         let block = Block { entry_at: offset, offset, summary };
         let mut key = vec![b'D'];
         (id, number).put(&mut key);
@@ -23,7 +31,9 @@ fn directory(count: i64, partitions: i64, are_small: Range<i64>) -> Sequences {
 }
 
 fn look(sequences: &Sequences, archivable: &[u64], small_from: Place) -> Survey {
-    let archivable = &archivable.iter().copied().collect();
+    // No block is beyond them, and yet each is compared with them.
+    let limits = LocalLimits { appended_from: 0, bytes: Some(u64::MAX) };
+    let archivable = &archivable.iter().map(|it| (*it, limits)).collect();
     let scope = Scope { sizes: Sizes::default(), hold: Offset::ZERO, archivable, small_from };
     Survey::of(sequences, &scope)
 }
@@ -37,6 +47,23 @@ fn a_look_lists_the_oldest_blocks_and_sums_up_all_others() {
         assert_eq!(pieces.iter().map(|it| it.bytes).sum::<u64>(), 20_000 * MIB);
         assert!(pieces.len() < 10_000);
     }
+}
+
+#[test]
+fn blocks_may_leave_beyond_either_local_limit_of_their_own_partition() {
+    let sequences = directory(20, 2, 0..0);
+    let leaving = |appended_from, bytes| {
+        let archivable = &[(1, LocalLimits { appended_from, bytes })].into();
+        let (sizes, small_from) = (Sizes::default(), Place::default());
+        let scope = Scope { sizes, hold: Offset::ZERO, archivable, small_from };
+        let pieces = Survey::of(&sequences, &scope).pieces;
+        pieces.iter().take_while(|it| it.stay == Stay::UntilArchived).count()
+    };
+    assert_eq!(leaving(0, None), 0);
+    assert_eq!(leaving(5 * MIB, None), 5);
+    assert_eq!(leaving(5 * MIB, Some(3 * MIB)), 14);
+    assert_eq!(leaving(5 * MIB, Some(3 * MIB + 1)), 12);
+    assert_eq!(leaving(0, Some(0)), 20);
 }
 
 #[test]

@@ -1,0 +1,116 @@
+//! What the services of an archived log need of it, and so whether a restore would be whole.
+
+use std::fmt;
+use std::ops::Range;
+
+use loglog_archive::{Archive, ArchiveError};
+use loglog_client::checkpoint::KAFKA;
+use loglog_proto::Offset;
+use serde::Serialize;
+
+use super::controls::{self, Hold};
+
+/// A message names so many losses, and counts the others.
+const NAMED_MAX: usize = 10;
+
+#[derive(Default)]
+pub(crate) struct Needs {
+    /// The end of the log.
+    end: Offset,
+    /// The lowest first. A service needs all behind its hold.
+    holds: Vec<Hold>,
+    /// Each topic with the parts of the log that it needs, also those before its gateways' hold.
+    topics: Vec<(String, Vec<Range<Offset>>)>,
+}
+
+/// The first offsets that something needs, and an archive lacks.
+#[derive(Serialize)]
+pub(crate) struct Loss {
+    needed_by: String,
+    from: Offset,
+    to: Offset,
+}
+
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} needs the offsets {} to {}", self.needed_by, self.from, self.to)
+    }
+}
+
+impl Loss {
+    /// A line for each of the first ones.
+    pub(crate) fn lines(all: &[Self]) -> Vec<String> {
+        let more = all.len().saturating_sub(NAMED_MAX);
+        let more = (more > 0).then(|| format!("and {more} more, which --json lists"));
+        all.iter().take(NAMED_MAX).map(Self::to_string).chain(more).collect()
+    }
+}
+
+impl Needs {
+    /// Of the log that ends at `end`.
+    pub(crate) async fn of(archive: &Archive, end: Offset) -> Result<Self, ArchiveError> {
+        let mut needs = Self { end, holds: controls::holds(archive, end).await?, topics: vec![] };
+        if let Some(hold) = needs.hold_of_topics() {
+            needs.topics = topics(archive, hold).await?;
+        }
+        Ok(needs)
+    }
+
+    pub(crate) fn lowest_hold(&self) -> Option<&Hold> {
+        self.holds.first()
+    }
+
+    fn hold_of_topics(&self) -> Option<&Hold> {
+        self.holds.iter().find(|it| it.name == KAFKA)
+    }
+
+    /// If a hold has passed live data, since the archive has that: the hold, and where the data
+    /// begins.
+    pub(crate) fn tiered(&self) -> Option<(&Hold, Offset)> {
+        let oldest = self.topics.iter().filter_map(|(_, it)| Some(it.first()?.start)).min()?;
+        Some((self.hold_of_topics().filter(|it| oldest < it.offset)?, oldest))
+    }
+
+    /// What needs a byte that the archive lacks, or that lies in a `damaged` part of it.
+    pub(crate) fn losses(&self, archive: &Archive, damaged: &[Range<Offset>]) -> Vec<Loss> {
+        let mut gaps = [archive.holes(), damaged.to_vec()].concat();
+        gaps.push(Offset::ZERO..archive.range().start);
+        gaps.sort_unstable_by_key(|it| it.start);
+        let first_loss = |needed_by: String, needed: &[Range<Offset>]| {
+            let overlap = |gap: &Range<Offset>| {
+                let behind = &needed[needed.partition_point(|it| it.end <= gap.start)..];
+                let within = &behind[..behind.partition_point(|it| it.start < gap.end)];
+                let (from, to) = (within.first()?.start, within.last()?.end);
+                Some(from.max(gap.start)..to.min(gap.end)).filter(|it| !it.is_empty())
+            };
+            let Range { start: from, end: to } = gaps.iter().find_map(overlap)?;
+            Some(Loss { needed_by, from, to })
+        };
+        let of_holds = self.holds.iter().map(|it| {
+            first_loss(
+                format!("the hold {:?}", it.name),
+                std::slice::from_ref(&(it.offset..self.end)),
+            )
+        });
+        let of_topics =
+            self.topics.iter().map(|(name, it)| first_loss(format!("topic '{name}'"), it));
+        of_holds.chain(of_topics).flatten().collect()
+    }
+}
+
+#[cfg(feature = "gateways")]
+async fn topics(
+    archive: &Archive,
+    hold: &Hold,
+) -> Result<Vec<(String, Vec<Range<Offset>>)>, ArchiveError> {
+    Ok(loglog_kafka::needs_of_topics(&archive.client(), hold.cursor).await?)
+}
+
+/// This build cannot read a checkpoint, so any part of the archive may be needed.
+#[cfg(not(feature = "gateways"))]
+async fn topics(
+    archive: &Archive,
+    hold: &Hold,
+) -> Result<Vec<(String, Vec<Range<Offset>>)>, ArchiveError> {
+    Ok(vec![("*".to_owned(), Vec::from_iter([archive.range().start..hold.cursor]))])
+}
