@@ -109,21 +109,30 @@ impl Inheritance {
 }
 
 impl Origin {
-    /// Copies all that the archive at `url` still needs of its origin, if it has one. Before each
-    /// segment, `tell` gets what is left. Several may do this at once.
+    /// That of the archive at `url`.
     ///
     /// # Errors
-    /// [`ArchiveError`]. The next call continues where this one has stopped.
-    pub async fn take_over(url: &str, tell: impl Fn(&Self)) -> Result<(), ArchiveError> {
-        let store = Store::open(url)?;
-        let Some(origin) = store.origin().await? else { return Ok(()) };
-        tell(&origin);
+    /// [`ArchiveError`] if its store cannot be read.
+    pub async fn of(url: &str) -> Result<Option<Self>, ArchiveError> {
+        Store::open(url)?.origin().await
+    }
+
+    /// Copies all that the archive at `url` still needs of it. Several programs may do so at once.
+    ///
+    /// # Errors
+    /// [`ArchiveError`], also if the origin lacks a segment: once older ones are copied, readers no
+    /// longer look for it there. The next call continues where this one has stopped.
+    pub async fn take_over(&self, url: &str) -> Result<(), ArchiveError> {
         let archive = Archive::open(url).await?;
-        for segment in archive.segments().into_iter().rev() {
+        let (store, mut start) = (&archive.store, self.to);
+        for segment in archive.segments().into_iter().rev().filter(|it| it.start < self.to) {
             let (base, to) = (segment.start, segment.end);
+            if to < start {
+                return Err(ArchiveError::Hole { from: to, to: start });
+            }
+            start = base;
             let last = archive.contents().holding(base);
             let Some(last) = last.filter(|it| archive.is_inherited(it)) else { continue };
-            tell(&Self { to, ..origin.clone() });
             let mut scan = archive.scan(segment).await?;
             let cluster = archive.description().cluster;
             let mut bytes = SegmentHeader { cluster, ..scan.scanned().header }.encode().to_vec();
@@ -131,6 +140,9 @@ impl Origin {
                 bytes.extend_from_slice(&entries);
             }
             store.put(&Object { base, from: base, to, ..last }, bytes.into()).await?;
+        }
+        if self.from < start {
+            return Err(ArchiveError::Hole { from: self.from, to: start });
         }
         store.delete_origin().await
     }

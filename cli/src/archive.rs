@@ -326,5 +326,7 @@ pub(crate) async fn check(url: &str, to: Option<Offset>, as_json: bool) -> Outco
     let advice = format!(
         "{problem}: put the segment files there from a node or a backup that still has them"
     );
+    let stale = ". If you have deleted that data since, run `loglog-kafka checkpoint`";
+    let advice = if is_sound { advice + stale } else { advice };
     is_whole.then_some(()).ok_or_else(|| Stop::new(Exit::Damaged, advice))
 }

@@ -114,10 +114,10 @@ pub(crate) async fn run(args: Args) -> Outcome {
         None => Target::at(args.dir.clone().unwrap_or_default()),
     };
     let origin = origin(&archive, &args.url, &needs, start)?;
-    if origin.is_some() && target.lacks_tier {
+    if let Some(cure) = target.tier_lacks.filter(|_| origin.is_some()) {
         let message = format!(
-            "topics have records before offset {start}, which stay in the archive: set archive.url \
-             and archive.serve, or leave --from out"
+            "topics have records before offset {start}, which stay in the archive: {cure}. Or \
+             leave --from out"
         );
         return Err(Stop::new(Exit::Usage, message));
     }
@@ -151,6 +151,10 @@ pub(crate) async fn run(args: Args) -> Outcome {
     }
     let (mut output, dir, node) = (Output::new(), target.dir.display(), target.node);
     warn_of_missing_names(start, end);
+    let kept_from = origin.as_ref().map_or(start, |it| it.from);
+    if job.archive.range().start < kept_from {
+        tell!("loglog: only {} keeps your programs' entries before offset {kept_from}", args.url);
+    }
     Loss::lines(&losses).iter().for_each(|loss| tell!("loglog: not in the archive: {loss}"));
     let shown = if args.json {
         output.json(&json!({
@@ -171,7 +175,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
         let tier = origin.map(|Origin { url, .. }| {
             format!(
                 "\nolder records stay in {url}: set archive.serve, and keep that archive until \
-                 `loglog status` no longer names it"
+                 `loglog status --check` passes"
             )
         });
         let tier = tier.unwrap_or_default();

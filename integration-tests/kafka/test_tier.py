@@ -1,4 +1,4 @@
-"""Topics whose older records lie in the archive alone, and their restore: docs/operations/tier.md."""
+"""Topics whose older records lie in the archive alone, and their restore."""
 
 import json
 import shutil
@@ -92,16 +92,21 @@ class Tier(Case):
         restored = self.restore("--from", "hold")
         self.assertGreater(restored["start"], 16 * MIB)
         self.assertEqual(restored["origin"]["to"], restored["start"])
-        # While a folder has its name, this segment cannot be copied, nor any before it.
-        blocker = self.new / sorted(self.old.glob("*.seg"))[1].name
-        (blocker / "in the way").mkdir(parents=True)
         self.node.command += [f"--set=archive.url={self.new}", "--set=archive.serve=true"]
+        # It is put back only once the copies have reached it.
+        first = min(self.old.glob("*.seg"))
+        aside = first.rename(self.cluster.folder / first.name)
         self.restart()
-        await_status(self.cluster, f"still needs segments of {self.old}")
+        await_status(self.cluster, f"still needs segments of {self.old}", "lacks the offsets 0 to")
+        self.assertFalse(self.check(self.new)["whole"])
+        # While a folder has its name, it cannot be copied, and is served from the old archive.
+        (self.new / first.name / "in the way").mkdir(parents=True)
+        aside.rename(first)
+        until("the records to be back", lambda: self.user.bounds("clicks")[0] == 0)
         self.assert_all_records()
         self.assertTrue(self.check(self.new)["whole"])
 
-        shutil.rmtree(blocker)
+        shutil.rmtree(self.new / first.name)
         until("the copies", lambda: not (self.new / "origin.json").exists(), seconds=120)
         shutil.rmtree(self.old)
         await_well(self.cluster)
@@ -174,4 +179,4 @@ class Tier(Case):
         until("the archiver", lambda: len(list(self.old.glob("*.seg"))) > 2)
         min(self.old.glob("*.seg")).unlink()
         await_status(self.cluster, "a restore would not be whole", '/checkpoint" needs')
-        self.assertFalse(self.check(self.old)["whole"])
+        self.assertFalse(self.check(self.old)["whole"], "though the holds were stated there")

@@ -13,14 +13,17 @@ use crate::store::replica::Replica;
 /// A topic's name, and in order the parts of the log outside which it needs nothing.
 pub type TopicNeeds = (String, Vec<Range<Offset>>);
 
-/// Of each topic in the checkpoint at `cursor`. The list is empty if no whole one lies there.
+/// Of each topic in the checkpoint at `cursor`. `None` if none that this build can read lies there.
 ///
 /// No later state needs another byte before that checkpoint.
 ///
 /// # Errors
 /// The log is out of reach.
-pub async fn needs_of_topics(log: &Client, cursor: Offset) -> Result<Vec<TopicNeeds>, Error> {
-    let Some(replica) = load(log, cursor).await? else { return Ok(Vec::new()) };
+pub async fn needs_of_topics(
+    log: &Client,
+    cursor: Offset,
+) -> Result<Option<Vec<TopicNeeds>>, Error> {
+    let Some(replica) = load(log, cursor).await? else { return Ok(None) };
     let state = &replica.state;
     let each = state.topics.all().iter().map(|(name, topic)| {
         let sequences = topic.partition_ids().filter_map(|id| state.sequences.get(id));
@@ -29,7 +32,7 @@ pub async fn needs_of_topics(log: &Client, cursor: Offset) -> Result<Vec<TopicNe
         });
         (name.clone(), joined(extents.collect()))
     });
-    Ok(each.collect())
+    Ok(Some(each.collect()))
 }
 
 async fn load(log: &Client, cursor: Offset) -> Result<Option<Replica>, Error> {

@@ -9,7 +9,7 @@ use loglog_core::log::names::{Claim, Named};
 use loglog_proto::entry::{EntryRef, Kind, encode_into};
 use loglog_proto::limits::WRITER_MEMORY;
 use loglog_proto::versions::{CLAIMS, CURSORS_OF_ALL, HOLDS, LATE_SEALS, SEALS, SERVICE_ENTRIES};
-use loglog_proto::{Length, Offset, crc32c, walk};
+use loglog_proto::{Length, Offset, crc32c, service, walk};
 
 #[derive(Clone)]
 pub(crate) struct Hold {
@@ -47,13 +47,27 @@ pub(crate) fn level_needed(at: Offset, bytes: &[u8]) -> u32 {
     levels.max().unwrap_or(0)
 }
 
-/// The holds of a log that ends at `end`, the lowest first. Its last part has all names (S41).
-pub(crate) async fn holds(archive: &Archive, end: Offset) -> Result<Vec<Hold>, ArchiveError> {
+pub(crate) struct Holds {
+    /// The lowest first.
+    pub(crate) all: Vec<Hold>,
+    /// Whether services have entries, although no hold and no list of all names was found.
+    pub(crate) are_lost: bool,
+}
+
+fn has_service_entry(at: Offset, bytes: &[u8]) -> bool {
+    let mut entries = walk::Entries::unchecked(at, bytes);
+    std::iter::from_fn(|| entries.next_entry().ok()?)
+        .any(|it| service::is_marked(it.prefix.writer, it.prefix.sequence))
+}
+
+/// Of a log that ends at `end`. Its last part has all names (S41).
+pub(crate) async fn holds(archive: &Archive, end: Offset) -> Result<Holds, ArchiveError> {
+    let (mut has_all, mut has_services) = (false, false);
     let (begin, mut statements) = (end.saturating_back(WRITER_MEMORY), BTreeMap::new());
     let segments = archive.segments().into_iter().filter(|it| it.end > begin && it.start < end);
     for segment in segments.rev() {
         let mut scan = archive.scan(segment.start..segment.end.min(end)).await?;
-        let (mut at, mut has_all) = (segment.start, false);
+        let mut at = segment.start;
         while let Some(bytes) = scan.next().await? {
             for (offset, control) in controls(at, &bytes) {
                 if let Control::Names(statement) = control {
@@ -61,6 +75,7 @@ pub(crate) async fn holds(archive: &Archive, end: Offset) -> Result<Vec<Hold>, A
                     statements.insert(offset, statement);
                 }
             }
+            has_services = has_services || has_service_entry(at, &bytes);
             at = scan.scanned().end;
         }
         if has_all {
@@ -78,7 +93,7 @@ pub(crate) async fn holds(archive: &Archive, end: Offset) -> Result<Vec<Hold>, A
         }
     }
     holds.sort_by_key(|it| it.offset);
-    Ok(holds)
+    Ok(Holds { are_lost: has_services && !has_all && holds.is_empty(), all: holds })
 }
 
 impl Hold {

@@ -6,9 +6,10 @@ use std::ops::Range;
 use loglog_archive::{Archive, ArchiveError};
 use loglog_client::checkpoint::KAFKA;
 use loglog_proto::Offset;
+use loglog_proto::limits::WRITER_MEMORY;
 use serde::Serialize;
 
-use super::controls::{self, Hold};
+use super::controls::{self, Hold, Holds};
 
 /// A message names so many losses, and counts the others.
 const NAMED_MAX: usize = 10;
@@ -19,6 +20,8 @@ pub(crate) struct Needs {
     end: Offset,
     /// The lowest first. A service needs all behind its hold.
     holds: Vec<Hold>,
+    /// Whether services have written entries, and the archive lacks the part with their holds.
+    has_lost_holds: bool,
     /// Each topic with the parts of the log that it needs, also those before its gateways' hold.
     topics: Vec<(String, Vec<Range<Offset>>)>,
 }
@@ -49,7 +52,8 @@ impl Loss {
 impl Needs {
     /// Of the log that ends at `end`.
     pub(crate) async fn of(archive: &Archive, end: Offset) -> Result<Self, ArchiveError> {
-        let mut needs = Self { end, holds: controls::holds(archive, end).await?, topics: vec![] };
+        let Holds { all: holds, are_lost: has_lost_holds } = controls::holds(archive, end).await?;
+        let mut needs = Self { end, holds, has_lost_holds, topics: Vec::new() };
         if let Some(hold) = needs.hold_of_topics() {
             needs.topics = topics(archive, hold).await?;
         }
@@ -92,25 +96,25 @@ impl Needs {
                 std::slice::from_ref(&(it.offset..self.end)),
             )
         });
-        let of_topics =
-            self.topics.iter().map(|(name, it)| first_loss(format!("topic '{name}'"), it));
-        of_holds.chain(of_topics).flatten().collect()
+        let of_topics = self.topics.iter().map(|(name, it)| first_loss(name.clone(), it));
+        let names = self.end.saturating_back(WRITER_MEMORY)..self.end;
+        let of_names = self
+            .has_lost_holds
+            .then(|| first_loss("the list of gateways' and services' holds".to_owned(), &[names]));
+        of_holds.chain(of_topics).chain(of_names).flatten().collect()
     }
 }
 
-#[cfg(feature = "gateways")]
+/// What each topic needs, by the checkpoint of this `hold`.
+#[cfg_attr(not(feature = "gateways"), expect(clippy::unused_async, reason = "it reads nothing"))]
 async fn topics(
     archive: &Archive,
     hold: &Hold,
 ) -> Result<Vec<(String, Vec<Range<Offset>>)>, ArchiveError> {
-    Ok(loglog_kafka::needs_of_topics(&archive.client(), hold.cursor).await?)
-}
-
-/// This build cannot read a checkpoint, so any part of the archive may be needed.
-#[cfg(not(feature = "gateways"))]
-async fn topics(
-    archive: &Archive,
-    hold: &Hold,
-) -> Result<Vec<(String, Vec<Range<Offset>>)>, ArchiveError> {
-    Ok(vec![("*".to_owned(), Vec::from_iter([archive.range().start..hold.cursor]))])
+    #[cfg(feature = "gateways")]
+    if let Some(topics) = loglog_kafka::needs_of_topics(&archive.client(), hold.cursor).await? {
+        return Ok(topics.into_iter().map(|(name, it)| (format!("topic '{name}'"), it)).collect());
+    }
+    let all = Vec::from_iter(std::iter::once(archive.range().start..hold.offset));
+    Ok(vec![("any topic of a checkpoint that cannot be read".to_owned(), all)])
 }

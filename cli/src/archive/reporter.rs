@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::ops::Range;
 use std::time::Duration;
 
-use loglog_archive::{ArchiveError, ArchiverEvent, Origin};
+use loglog_archive::{ArchiveError, ArchiverEvent};
 use loglog_client::{Client, HeldCursor, Offset, PartReport, Trouble};
 use tokio::time::Instant;
 
@@ -85,12 +85,17 @@ impl Reporter {
     }
 
     /// The archive still needs segments of this `origin`, and the last copy has met this `error`.
-    pub(crate) fn note_origin(&self, origin: Option<&Origin>, error: Option<&ArchiveError>) {
-        self.state.borrow_mut().takeover = origin.map(|Origin { url, .. }| {
-            let why = error.map(|it| format!(", and cannot copy them: {}", it.cause()));
-            let problem =
-                format!("the archive still needs segments of {url}{}", why.unwrap_or_default());
-            let cure = "keep that archive until they are copied, when this message ends";
+    pub(crate) fn note_origin(&self, origin: Option<&str>, error: Option<&ArchiveError>) {
+        self.state.borrow_mut().takeover = origin.map(|origin| {
+            let problem = format!("the archive still needs segments of {origin}");
+            let (problem, cure) = match error {
+                None => (problem, "keep that archive until they are copied"),
+                Some(error) => (
+                    format!("{problem}, and cannot copy them: {}", error.cause()),
+                    "keep that archive, and mend it. To give up all that is not copied yet, delete \
+                     origin.json in the new one",
+                ),
+            };
             Trouble::warning("archive_needs_origin", "archive", problem, cure)
         });
     }

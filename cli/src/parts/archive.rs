@@ -93,18 +93,6 @@ impl Archiving {
         Ok(archiver)
     }
 
-    /// Copies what the archive needs of its origin. Returns whether that is all done.
-    async fn take_over(&self, reporter: &Reporter) -> bool {
-        let known = RefCell::new(None);
-        let tell = |origin: &Origin| {
-            reporter.note_origin(Some(origin), None);
-            known.replace(Some(origin.clone()));
-        };
-        let error = Origin::take_over(&self.url, tell).await.err();
-        reporter.note_origin(known.take().filter(|_| error.is_some()).as_ref(), error.as_ref());
-        error.is_none()
-    }
-
     /// Tries the store while another node fills it.
     async fn stand_by(&self, log: &Client, host: &Host) -> Infallible {
         let mut told = None;
@@ -161,14 +149,31 @@ impl Archiving {
         }
     }
 
-    /// Completes the archive of a restored log. That must have its first own object.
+    /// Completes the archive of a restored log, and has status name its origin until then.
     async fn inherit(&self, reporter: &Reporter) -> Infallible {
-        while !reporter.has_archived() {
+        while self.node.data.dir.join(ORIGIN_FILE).exists() {
+            reporter.note_origin(Some("the old archive"), None);
             sleep(LEAD_POLL).await;
         }
-        while !self.take_over(reporter).await {
+        let mut failure = None;
+        loop {
+            match Origin::of(&self.url).await {
+                Ok(None) => break,
+                Ok(Some(origin)) => {
+                    reporter.note_origin(Some(&origin.url), failure.as_ref());
+                    // The newest entries come first, and the copies must join them.
+                    while !reporter.has_archived() {
+                        sleep(LEAD_POLL).await;
+                    }
+                    let Err(error) = origin.take_over(&self.url).await else { break };
+                    reporter.note_origin(Some(&origin.url), Some(&*failure.insert(error)));
+                }
+                // The rounds tell of a store that fails.
+                Err(_) => {}
+            }
             sleep(RECHECK_INTERVAL).await;
         }
+        reporter.note_origin(None, None);
         std::future::pending().await
     }
 

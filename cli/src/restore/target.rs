@@ -16,14 +16,14 @@ pub(super) struct Target {
     pub(super) cluster: Option<ClusterId>,
     /// Its addresses for peers and for clients, if its configuration has them.
     pub(super) addresses: (String, String),
-    /// Whether its configuration keeps it from serving records from an archive.
-    pub(super) lacks_tier: bool,
+    /// What its configuration lacks to serve records that stay in the old archive.
+    pub(super) tier_lacks: Option<&'static str>,
 }
 
 impl Target {
     pub(super) fn at(dir: PathBuf) -> Self {
         let node = NodeId::new(1).expect("one is not zero");
-        Self { dir, node, cluster: None, addresses: Default::default(), lacks_tier: false }
+        Self { dir, node, cluster: None, addresses: Default::default(), tier_lacks: None }
     }
 
     /// The node that `file` configures, for the log of the cluster `old` in the archive at `url`.
@@ -31,7 +31,7 @@ impl Target {
         let usage = |message: String| Stop::new(Exit::Usage, message);
         let sources = Sources { file: Some(file.to_owned()), environment: None, set: Vec::new() };
         let effective = sources.load().map_err(|error| usage(error.to_string()))?;
-        let lacks_tier = !effective.parts.archive.serve;
+        let serves = effective.parts.archive.serve;
         let (settings, archive) = (effective.config.settings, effective.parts.archive.url);
         let (node, nodes) = (settings.node.id, &settings.cluster.nodes);
         // Two restored nodes with one id would be two logs that pass for one.
@@ -56,6 +56,15 @@ impl Target {
                  host join it. Otherwise make new files with `loglog setup --restore`"
             )));
         }
+        let tier_lacks = if !serves || archive.is_empty() {
+            Some("set archive.url and archive.serve")
+        } else if nodes.len() > 1 && normal_url(&archive)?.starts_with('/') {
+            Some(
+                "name an object store in archive.url, since only this host's folder would get them",
+            )
+        } else {
+            None
+        };
         let own = nodes.iter().find(|it| it.id == node);
         let addresses = own.map(|it| (it.peer.clone(), it.client.clone())).unwrap_or_default();
         Ok(Self {
@@ -63,7 +72,7 @@ impl Target {
             node,
             cluster: settings.cluster.id,
             addresses,
-            lacks_tier,
+            tier_lacks,
         })
     }
 }

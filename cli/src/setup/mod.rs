@@ -55,8 +55,9 @@ pub(crate) struct Args {
     #[arg(long, value_name = "URL")]
     archive: Option<String>,
 
-    /// Records of new topics stay on the nodes for so long, such as 1d, and then only in the archive
-    #[arg(long, value_name = "AGE", requires_all = ["kafka", "archive"], value_parser = parse_retention)]
+    /// How long the nodes keep the records of new topics, such as 1d. The archive serves older ones
+    #[arg(long, value_name = "AGE", value_parser = parse_retention)]
+    #[arg(requires_all = ["kafka", "archive"])]
     tier: Option<u128>,
 
     /// A file with lines such as AWS_ACCESS_KEY_ID=…, for the daemons' environment
@@ -168,6 +169,11 @@ impl Args {
             return usage(
                 "give --archive a URL such as s3://BUCKET/PREFIX, or the whole path of a folder on \
                  the hosts, with only letters, digits, dots, dashes and underscores in its names",
+            );
+        }
+        if self.tier.is_some() && hosts.len() > 1 && normal_url(url)?.starts_with('/') {
+            return usage(
+                "give --tier an object store: a new host's folder would lack old records",
             );
         }
         if Some(normal_url(url)?) == self.restore.as_deref().map(normal_url).transpose()? {

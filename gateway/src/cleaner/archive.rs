@@ -148,6 +148,11 @@ impl ArchiveWatch {
         self.0.lock().is_doubted = true;
     }
 
+    /// Has the newest objects listed, which shows whether the store answers.
+    pub(super) fn probe(&self) {
+        self.0.lock().has_answered = false;
+    }
+
     /// Neither the archive nor the nodes have a live byte before this offset.
     pub(super) fn start(&self) -> u64 {
         self.0.lock().audit.as_ref().map_or(0, |it| it.start)

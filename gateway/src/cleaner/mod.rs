@@ -328,6 +328,11 @@ impl Cleaner {
         self.archive.doubt();
     }
 
+    /// A read from the archive is slow, so the cleaner finds out whether its store still answers.
+    pub fn probe_archive(&self) {
+        self.archive.probe();
+    }
+
     /// Whether only the archive has the byte at `offset`.
     pub fn needs_archive(&self, offset: u64) -> bool {
         offset < self.archived_before()

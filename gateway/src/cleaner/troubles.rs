@@ -48,7 +48,7 @@ impl Cleaner {
                 "copying_costly",
                 self.name,
                 "live data takes over half of the disks, so more is copied than produced",
-                "add space, or let old records lie only in the archive: see docs/operations/tier.md",
+                "add space, or let old records lie only in the archive (docs/operations/tier.md)",
             )
         })
     }

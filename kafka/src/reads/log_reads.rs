@@ -78,7 +78,7 @@ pub(crate) async fn from_archive_until<T>(
 ) -> Verdict<T> {
     let Some(deadline) = deadline else { return reading.await };
     timeout_at(deadline, reading).await.unwrap_or_else(|_| {
-        gateway.cleaner.doubt_archive();
+        gateway.cleaner.probe_archive();
         Err(Refusal::new(Code::KafkaStorageError, "the archive has not answered in time"))
     })
 }
