@@ -19,7 +19,7 @@ use crate::scan::READ_BYTES;
 /// With downloads of [`READ_BYTES`], as much again as [`KEPT_BYTES_MAX`] may be in flight.
 const PARALLEL: usize = 16;
 const KEPT_BYTES_MAX: usize = 64 << 20;
-/// So that an idle reader holds no memory, and sees an object that was repaired.
+/// Downloads expire, so that an idle reader holds no memory, and sees an object that was repaired.
 const KEPT_FOR: Duration = Duration::from_secs(60);
 /// A download is sized to take one to four times as long, so that only silence makes a client give
 /// up, and not a slow link.
@@ -32,10 +32,10 @@ const BYTES_MIN: u64 = 16 << 10;
 const RUN_GAP: Length = Length::new(4 << 10);
 /// This part of a run is read ahead, so that little is wasted where the run ends.
 const AHEAD_PARTS: u64 = 4;
-/// And no more than so many downloads of the largest size.
+/// No more is read ahead than so many downloads of the largest size.
 const AHEAD_STEPS: u64 = 4;
 
-/// What is downloaded from.
+/// The objects of an archive, or those of a test.
 pub(crate) trait Objects: Send + Sync + 'static {
     /// The end of the object with the byte at `offset`, if a listing has shown one.
     fn end_around(&self, offset: Offset) -> Option<Offset>;
@@ -200,7 +200,7 @@ impl<O: Objects> Cache<O> {
             cache.state().finish(start, bytes.as_ref().ok().map(Bytes::len), began.elapsed());
             done.send_replace(Some(bytes));
             let weak = Arc::downgrade(&cache);
-            // Neither may keep the bytes in memory.
+            // During the sleep, neither the sender nor the cache may keep the bytes in memory.
             drop((slot, done));
             drop(cache);
             sleep(KEPT_FOR).await;

@@ -109,7 +109,7 @@ impl Inheritance {
 }
 
 impl Origin {
-    /// That of the archive at `url`.
+    /// The origin of the archive at `url`, if it still has one.
     ///
     /// # Errors
     /// [`ArchiveError`] if its store cannot be read.

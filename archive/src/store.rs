@@ -28,7 +28,7 @@ use crate::retry::Retries;
 
 const DESCRIPTION: &str = "archive.json";
 const ORIGIN: &str = "origin.json";
-/// Both are far smaller. A larger object of such a name is somebody else's.
+/// The JSON objects are far smaller. A larger object of such a name is somebody else's.
 const JSON_BYTES_MAX: u64 = 64 << 10;
 /// How far back a bucket is listed at first for its last segment: four of the default size.
 const NEWEST_SPAN: u64 = 256 << 20;

@@ -134,7 +134,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let origin_file = target.dir.join(restored::ORIGIN_FILE);
     let restoring = async {
         check_space(&target.dir, start..end, needs.lowest_hold())?;
-        // Before the log is complete, since a node would start without it.
+        // The origin is written first, since a node can start as soon as the log is complete.
         let _ = std::fs::remove_file(&origin_file);
         if let Some(origin) = &origin {
             crate::certs::write(&origin_file, &json!(origin).to_string(), 0o600)?;

@@ -13,7 +13,7 @@ use crate::store::replica::Replica;
 /// A topic's name, and in order the parts of the log outside which it needs nothing.
 pub type TopicNeeds = (String, Vec<Range<Offset>>);
 
-/// Of each topic in the checkpoint at `cursor`. `None` if none that this build can read lies there.
+/// What each topic in the checkpoint at `cursor` needs. `None` if no readable one lies there.
 ///
 /// No later state needs another byte before that checkpoint.
 ///

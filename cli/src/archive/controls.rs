@@ -60,7 +60,7 @@ fn has_service_entry(at: Offset, bytes: &[u8]) -> bool {
         .any(|it| service::is_marked(it.prefix.writer, it.prefix.sequence))
 }
 
-/// Of a log that ends at `end`. Its last part has all names (S41).
+/// The holds of a log that ends at `end`. Its last part has all names (S41).
 pub(crate) async fn holds(archive: &Archive, end: Offset) -> Result<Holds, ArchiveError> {
     let (mut has_all, mut has_services) = (false, false);
     let (begin, mut statements) = (end.saturating_back(WRITER_MEMORY), BTreeMap::new());

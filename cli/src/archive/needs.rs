@@ -50,7 +50,7 @@ impl Loss {
 }
 
 impl Needs {
-    /// Of the log that ends at `end`.
+    /// The needs of the archived log, if that ends at `end`.
     pub(crate) async fn of(archive: &Archive, end: Offset) -> Result<Self, ArchiveError> {
         let Holds { all: holds, are_lost: has_lost_holds } = controls::holds(archive, end).await?;
         let mut needs = Self { end, holds, has_lost_holds, topics: Vec::new() };

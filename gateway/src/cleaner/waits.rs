@@ -10,7 +10,7 @@ const LONG_WAIT: Duration = Duration::from_secs(5);
 const LONG_SERIES: Duration = Duration::from_secs(60);
 /// A series ends once nobody has waited for so long.
 const PAUSE: Duration = Duration::from_secs(2);
-/// So that a status asked afterwards still shows it.
+/// A long wait is told for so long, so that a status asked afterwards still shows it.
 const TOLD_FOR: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug, Default)]

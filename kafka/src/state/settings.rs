@@ -326,12 +326,12 @@ impl Settings {
         self.get(TIER).eq_ignore_ascii_case("true")
     }
 
-    /// Older records need not stay on the nodes.
+    /// The age from which on records may lie in the archive alone.
     pub(crate) fn local_ms(&self) -> Option<u64> {
         self.limit(LOCAL_MS).filter(|_| self.is_tiered())
     }
 
-    /// No more of a partition need stay on the nodes.
+    /// How many of a partition's newest bytes must stay on the nodes.
     pub(crate) fn local_bytes(&self) -> Option<u64> {
         self.limit(LOCAL_BYTES).filter(|_| self.is_tiered())
     }
