@@ -28,6 +28,8 @@ pub struct Trimmer {
     tried: Offset,
     /// After a refusal it trims one segment at a time: `keep.never_before` may allow that much.
     is_cautious: bool,
+    /// From where on each archiver needs the log, the lowest first.
+    archivers: Vec<(Offset, String)>,
     /// Why the last step has trimmed less than the holds allow.
     obstacle: Option<Obstacle>,
 }
@@ -137,6 +139,7 @@ impl Trimmer {
         seen: &Owners,
     ) -> Result<bool, Error> {
         self.obstacle = None;
+        self.note_archivers(log, holds).await?;
         if target <= holds.start {
             return Ok(false);
         }
@@ -195,8 +198,12 @@ impl Trimmer {
         &mut self,
         log: &Client,
         holds: &Holds,
-        base: Offset,
+        mut base: Offset,
     ) -> Result<Offset, Error> {
+        if let Some((at, name)) = self.archivers.first().filter(|it| it.0 < base) {
+            base = base_of(log, *at).await?;
+            self.obstacle = Some(Obstacle::of(cursor_trouble(*at, name)));
+        }
         for (number, (at, name)) in
             (1..).zip(&holds.saved_cursors).take_while(|(_, it)| it.0 < base)
         {
@@ -212,6 +219,26 @@ impl Trimmer {
             }
         }
         Ok(base)
+    }
+
+    /// Archivers share a cursor, and a late request of a slow one can set it before the log's start.
+    /// The leader then no longer tells of it, although the archive may need all that the log has.
+    async fn note_archivers(&mut self, log: &Client, holds: &Holds) -> Result<(), Error> {
+        let mut all = holds.saved_cursors.clone();
+        all.retain(|(_, name)| PartKind::of(name) == Some(PartKind::Archive));
+        for (_, name) in &self.archivers {
+            if all.iter().any(|it| it.1 == *name) {
+                continue;
+            }
+            let now = match log.find_cursor(name).await {
+                Err(error) if error.is_retryable() => return Err(error),
+                found => found.ok().flatten().map(|it| it.at()),
+            };
+            all.extend(now.map(|at| (at.max(holds.start), name.clone())));
+        }
+        all.sort_unstable();
+        self.archivers = all;
+        Ok(())
     }
 
     /// Up to where, but not beyond `end`, nobody needs an entry that no hold protects.
@@ -346,6 +373,26 @@ mod tests {
             let found = [is_trimmed(&payload, true).await, is_trimmed(&payload, false).await];
             assert_eq!(found, expected, "{}", payload.escape_ascii());
         }
+    }
+
+    #[tokio::test]
+    async fn an_archivers_cursor_that_is_set_before_the_start_still_holds_the_log() {
+        let (memory, mut trimmer) = (MemoryLog::new(), Trimmer::default());
+        let (log, name, mut at) = (&memory.client().as_service(), "archive/s3://a", Vec::new());
+        for _ in 0..4 {
+            at.push(log.append(Named::header(KAFKA, PIECE)).await.unwrap().offset);
+        }
+        let mut start_with = async |saved: Offset| {
+            log.set_cursor(name, saved).await.unwrap();
+            let mut holds = log.holds().await.unwrap();
+            holds.saved_cursors =
+                Vec::from_iter((saved >= holds.start).then(|| (saved, name.into())));
+            trimmer.step(log, KAFKA, &holds, at[3], &Owners::since(Offset::ZERO)).await.unwrap();
+            log.ends().await.unwrap().start
+        };
+        assert_eq!(start_with(at[1]).await, at[1]);
+        assert_eq!(start_with(at[0]).await, at[1]);
+        assert_eq!(start_with(at[2]).await, at[2]);
     }
 
     /// How far Kafka's trimmer gets in a log with these entries, each with or without the mark.
