@@ -11,10 +11,12 @@ use loglog_proto::header::SegmentHeader;
 use loglog_proto::{Length, Offset, since, walk};
 use tokio::runtime::Handle;
 
-use crate::contents::{Contents, Object};
+use crate::contents::Contents;
 use crate::error::ArchiveError;
+use crate::object::Object;
 use crate::origin::Inheritance;
 use crate::store::{Description, Store};
+use crate::thin::{Table, Tables};
 
 /// A listing may miss both a part and the object that replaces it. So bytes count as missing only
 /// after so many listings.
@@ -29,6 +31,7 @@ pub struct Archive {
     description: Description,
     contents: Arc<Mutex<Contents>>,
     inheritance: Arc<Inheritance>,
+    tables: Arc<Tables>,
 }
 
 impl Archive {
@@ -68,7 +71,8 @@ impl Archive {
         // Read last, so that its level covers all that is listed.
         let why = "it has segments and no archive.json: see docs/reference/format.md".to_owned();
         let description = store.description().await?.ok_or(ArchiveError::Unusable { url, why })?;
-        Ok(Self { store, description, contents: Arc::new(Mutex::new(contents)), inheritance })
+        let contents = Arc::new(Mutex::new(contents));
+        Ok(Self { store, description, contents, inheritance, tables: Arc::default() })
     }
 
     /// Which log it holds.
@@ -77,15 +81,39 @@ impl Archive {
         self.description
     }
 
-    /// The offsets from its first byte to its last, as last seen.
+    /// The offsets from its first byte to its last, as last seen. Some of them may have expired.
     #[must_use]
     pub fn range(&self) -> Range<Offset> {
         let contents = self.contents();
-        let both = contents.objects().first().zip(contents.last());
-        both.map(|(first, last)| first.from..last.to).unwrap_or_default()
+        let first = contents.objects().first().map(|it| it.from);
+        let first = first.into_iter().chain(contents.gone().first().map(|it| it.from)).min();
+        first.zip(contents.last()).map(|(first, last)| first..last.to).unwrap_or_default()
     }
 
-    /// The offsets of each segment, up to its first missing byte.
+    /// No byte has expired from this offset on. A restored log begins here or later.
+    #[must_use]
+    pub fn unexpired_start(&self) -> Offset {
+        let start = self.range().start;
+        self.contents().expired().map(|it| it.to).fold(start, Offset::max)
+    }
+
+    /// The earliest offset at which a restore may end. It is 0 if nothing has expired.
+    #[must_use]
+    pub fn earliest_point(&self) -> Offset {
+        let points = |it: &Object| Some(it.statement()?.point);
+        self.contents().expired().filter_map(points).max().unwrap_or_default()
+    }
+
+    /// Where a reader of entries begins: expiry has taken no user's entry from there on.
+    pub(crate) fn entries_start(&self) -> Offset {
+        let (start, contents) = (self.range().start, self.contents());
+        let taken =
+            contents.expired().filter(|it| it.statement().is_some_and(|it| it.takes_entries));
+        let start = taken.map(|it| it.to).fold(start, Offset::max);
+        contents.next_whole(start).filter(|_| contents.expired().next().is_some()).unwrap_or(start)
+    }
+
+    /// The offsets of each segment, up to its first missing byte. Expired segments are left out.
     #[must_use]
     pub fn segments(&self) -> Vec<Range<Offset>> {
         self.contents().segments()
@@ -110,7 +138,7 @@ impl Archive {
             let failure = OnceCell::new();
             let read = |at, max| match runtime.block_on(archive.read_entries(at, Length::of(max))) {
                 Ok(bytes) => Some(bytes),
-                Err(ArchiveError::Hole { .. }) => None,
+                Err(ArchiveError::Hole { .. } | ArchiveError::Expired { .. }) => None,
                 Err(error) => failure.set(error).ok().and(None),
             };
             let found = since::offset_at(time, &bases, archive.range().end, &read);
@@ -171,7 +199,7 @@ impl Archive {
         if found.last().is_none() {
             return Err(ArchiveError::Empty { url: self.store.url.clone() });
         }
-        self.note_listing(base, found.objects().to_vec());
+        self.note_listing(base, found.all());
         Ok(found.ranges())
     }
 
@@ -182,10 +210,43 @@ impl Archive {
         limit: Length,
     ) -> Result<(Object, Bytes), ArchiveError> {
         let read = |object: Object| async move {
-            let at = object.position(offset)..object.position(object.to.min(offset + limit));
+            let found = match object.statement() {
+                None => Some((object.position(offset), object.to)),
+                Some(_) => self.table(&object).await?.find(offset),
+            };
+            let (position, end) = found.ok_or_else(|| self.expired(offset))?;
+            let at = position..position + limit.min(end - offset).get();
             Ok((object, self.owner_of(&object).store.read(&object, at).await?))
         };
         self.with_object(offset, read).await
+    }
+
+    /// The table of a thin object.
+    pub(crate) async fn table(&self, object: &Object) -> Result<Arc<Table>, ArchiveError> {
+        self.tables.get(&self.owner_of(object).store, object).await
+    }
+
+    /// How far one [read](Self::read) at `offset` can reach, if that is known without a request.
+    pub(crate) fn reach_of_read(&self, offset: Offset) -> Option<Offset> {
+        let object = self.contents().holding(offset)?;
+        match object.statement() {
+            None => Some(object.to),
+            Some(_) => Some(self.tables.known(&object)?.find(offset)?.1),
+        }
+    }
+
+    /// Fails for a thin object, which has no whole entries at `offset`.
+    pub(crate) fn require_whole(
+        &self,
+        object: &Object,
+        offset: Offset,
+    ) -> Result<(), ArchiveError> {
+        object.statement().map_or(Ok(()), |_| Err(self.expired(offset)))
+    }
+
+    fn expired(&self, offset: Offset) -> ArchiveError {
+        let next = self.contents().next_whole(offset).unwrap_or(offset);
+        ArchiveError::Expired { offset, next }
     }
 
     /// As [`Archive::read`] from where an entry begins, and checks the whole entries.
@@ -208,6 +269,7 @@ impl Archive {
         let (mut listings, mut replacements) = (0, 0);
         loop {
             let holding = self.contents().holding(offset);
+            let is_gone = || self.contents().gone().iter().any(|it| it.range().contains(&offset));
             match holding {
                 Some(object) => match read(object).await {
                     Err(ArchiveError::Gone { .. }) if replacements < REPLACEMENTS_MAX => {
@@ -215,10 +277,11 @@ impl Archive {
                     }
                     done => return done,
                 },
+                None if is_gone() => return Err(self.expired(offset)),
                 None if listings < LISTINGS => listings += 1,
                 None => {
                     let contents = self.contents();
-                    let next = contents.objects().iter().map(|it| it.from).find(|it| *it > offset);
+                    let next = contents.all().iter().map(|it| it.from).find(|it| *it > offset);
                     return Err(ArchiveError::Hole { from: offset, to: next.unwrap_or(offset) });
                 }
             }

@@ -8,13 +8,14 @@ use loglog_client::{Client, Code, Error, ReadOptions, Refusal};
 use loglog_proto::header::{HEADER, SegmentHeader};
 use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::SegmentStatus;
-use loglog_proto::versions::TIMES_AND_NAMES;
+use loglog_proto::versions::{GAPS_IN_ARCHIVES, TIMES_AND_NAMES};
 use loglog_proto::walk::whole_batches;
 use loglog_proto::{ClusterId, Length, Offset, crc32c};
 use tokio::time::timeout;
 
-use crate::contents::{Contents, Object};
+use crate::contents::Contents;
 use crate::error::ArchiveError;
+use crate::object::{Form, Object};
 use crate::origin::Origin;
 use crate::store::{Description, Store};
 
@@ -116,6 +117,8 @@ impl Archiver {
     pub async fn set_origin(&mut self, origin: &Origin) -> Result<(), ArchiveError> {
         // This refuses another log's archive.
         self.list(origin.to).await?;
+        let answer = self.log.segment_at(self.log.known_ends().await?.start).await?;
+        self.describe(GAPS_IN_ARCHIVES, &answer.segment.ok_or_else(too_old)?).await?;
         self.store.set_origin(origin).await
     }
 
@@ -170,7 +173,7 @@ impl Archiver {
         let last = self.contents.last();
         let archived = last.map(|last| last.to);
         // A segment is read again as a whole once it is sealed.
-        let next = last.map(|last| if last.is_sealed { last.to } else { last.base });
+        let next = last.map(|last| if last.is_sealed() { last.to } else { last.base });
         let next = next.unwrap_or_default().max(start);
         if archived >= Some(goal) && self.held >= Some(next) {
             return Ok(archived);
@@ -179,8 +182,6 @@ impl Archiver {
             return Ok(archived);
         }
         let answer = self.log.segment_at(next).await?;
-        let too_old =
-            || Error::Refused(Refusal::new(Code::Version, "update the node to archive it"));
         let segment = answer.segment.ok_or_else(too_old)?;
         let header = segment.header(self.cluster);
         if let Some(last) = last {
@@ -191,7 +192,7 @@ impl Archiver {
         self.hold(base, answer.level, tell).await;
         tell(ArchiverEvent::Left(base.max(archived.unwrap_or(base))..goal));
         let object = match segment.is_sealed {
-            true => Some(Object { base, from: base, to: segment.end, is_sealed: true }),
+            true => Some(Object { base, from: base, to: segment.end, form: Form::Sealed }),
             false => self.contents.next_part(base, segment.end),
         };
         if let Some(object) = object {
@@ -292,7 +293,7 @@ impl Archiver {
         let theirs = segment.header(self.cluster);
         let continues = if theirs.base_offset < last.to {
             let is_shorter = segment.is_sealed && segment.end < last.to;
-            theirs == ours && !last.is_sealed && !is_shorter
+            theirs == ours && !last.is_sealed() && !is_shorter
         } else {
             // After a hole there is nothing to compare.
             theirs.base_offset > last.to || theirs.previous_term == ours.term
@@ -310,12 +311,27 @@ impl Archiver {
             tell(ArchiverEvent::NoCursor(Error::Refused(Refusal::new(Code::Unavailable, why))));
         } else if self.held != Some(base) {
             let late = Error::TimedOut { after: LEADER_WAIT, last: None };
-            let setting = timeout(LEADER_WAIT, self.log.set_cursor(&self.cursor, base));
-            match setting.await.unwrap_or(Err(late)) {
+            match timeout(LEADER_WAIT, self.move_cursor(base)).await.unwrap_or(Err(late)) {
                 Ok(()) => self.held = Some(base),
                 Err(error) => tell(ArchiverEvent::NoCursor(error)),
             }
         }
+    }
+
+    /// A slow archiver must not set the cursor back behind a quicker one: a trim may have passed
+    /// `base` by then, and a cursor before the log's start holds nothing. So it goes back only if the
+    /// archive lacks what it has passed.
+    async fn move_cursor(&self, base: Offset) -> Result<(), Error> {
+        let saved = self.log.find_cursor(&self.cursor).await?.map(|it| it.at());
+        if let Some(saved) = saved.filter(|saved| *saved > base) {
+            let listed = self.store.list(base).await.map_err(|error| {
+                Error::Refused(Refusal::new(Code::Unavailable, error.to_string()))
+            })?;
+            if listed.iter().any(|it| it.to >= saved) {
+                return Ok(());
+            }
+        }
+        self.log.set_cursor(&self.cursor, base).await
     }
 
     /// The checked bytes of an object.
@@ -338,6 +354,10 @@ impl Archiver {
         let message = format!("a node returned damaged bytes after offset {sound}: try again");
         Err(Error::Refused(Refusal::new(Code::Unavailable, message)))
     }
+}
+
+fn too_old() -> Error {
+    Error::Refused(Refusal::new(Code::Version, "update the node to archive it"))
 }
 
 fn cursor_name(url: &str) -> String {

@@ -5,7 +5,6 @@ use std::path::Path as FilePath;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use loglog_platform::text;
-use loglog_proto::Offset;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 use object_store::gcp::GoogleCloudStorageBuilder;
@@ -14,7 +13,6 @@ use object_store::path::Path;
 use object_store::prefix::PrefixStore;
 use object_store::{Certificate, ObjectStore, RetryConfig};
 
-use crate::contents::Object;
 use crate::environment::{CA_BUNDLE, Environment};
 use crate::notice::notice;
 use crate::transport::{Connector, SILENCE_MAX};
@@ -80,21 +78,21 @@ impl Bucket {
         Self { objects, pages: Box::new(store), prefix, can_seek }
     }
 
-    /// One page of our objects from about `base` on, and the token for the next page.
+    /// One page of names and sizes, and the token for the next page. Where the store can, it leaves
+    /// out the names without this `prefix`, and those up to `after`.
     pub(crate) async fn list(
         &self,
-        base: Offset,
+        prefix: &str,
+        after: &str,
         page_token: Option<String>,
-    ) -> object_store::Result<(Vec<Object>, Option<String>)> {
-        // Foreign keys are better not listed at all: they may be many, and the library fails on
-        // one such as `a//b`. Our names begin with a zero in any log below an exabyte.
-        let prefix = format!("{}{}", self.prefix, if self.can_seek { "0" } else { "" });
-        let offset = self.can_seek.then(|| format!("{}{:016x}", self.prefix, base.get()));
+    ) -> object_store::Result<(Vec<(String, u64)>, Option<String>)> {
+        let prefix = format!("{}{}", self.prefix, if self.can_seek { prefix } else { "" });
+        let offset = self.can_seek.then(|| format!("{}{after}", self.prefix));
         let delimiter = Some("/".into());
         let options = PaginatedListOptions { offset, delimiter, page_token, ..Default::default() };
         let page = self.pages.list_paginated(Some(&prefix), options).await?;
         let ours = page.result.objects.iter().filter_map(|found| {
-            Object::parse(found.location.as_ref().strip_prefix(&self.prefix)?, found.size)
+            Some((found.location.as_ref().strip_prefix(&self.prefix)?.to_owned(), found.size))
         });
         // Azure ends with an empty token.
         Ok((ours.collect(), page.page_token.filter(|token| !token.is_empty())))

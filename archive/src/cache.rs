@@ -16,9 +16,12 @@ use crate::archive::Archive;
 use crate::error::ArchiveError;
 use crate::scan::READ_BYTES;
 
-/// With downloads of [`READ_BYTES`], as much again as [`KEPT_BYTES_MAX`] may be in flight.
-const PARALLEL: usize = 16;
-const KEPT_BYTES_MAX: usize = 64 << 20;
+/// A download takes a slot for each [`SLOT_BYTES`], rounded, and at least one.
+const SLOTS: usize = 64;
+const SLOT_BYTES: u64 = 1 << 20;
+/// Nothing is read ahead of a run while so many downloads have not ended.
+const PENDING_MAX: usize = 16;
+const KEPT_BYTES_MAX: usize = 160 << 20;
 /// Downloads expire, so that an idle reader holds no memory, and sees an object that was repaired.
 const KEPT_FOR: Duration = Duration::from_secs(60);
 /// A download is sized to take one to four times as long, so that only silence makes a client give
@@ -37,7 +40,7 @@ const AHEAD_STEPS: u64 = 4;
 
 /// The objects of an archive, or those of a test.
 pub(crate) trait Objects: Send + Sync + 'static {
-    /// The end of the object with the byte at `offset`, if a listing has shown one.
+    /// How far one download from `offset` on can reach, if that is known.
     fn end_around(&self, offset: Offset) -> Option<Offset>;
 
     /// At most `limit` bytes, from one object.
@@ -50,7 +53,7 @@ pub(crate) trait Objects: Send + Sync + 'static {
 
 impl Objects for Archive {
     fn end_around(&self, offset: Offset) -> Option<Offset> {
-        self.contents().holding(offset).map(|it| it.to)
+        self.reach_of_read(offset)
     }
 
     async fn bytes(&self, offset: Offset, limit: Length) -> Result<Bytes, ArchiveError> {
@@ -83,6 +86,8 @@ struct State {
 struct Download {
     end: Offset,
     run_start: Offset,
+    /// Whether no read had asked for it.
+    is_ahead: bool,
     /// The last read that has wanted it.
     turn: u64,
     /// Its size, and when it ended.
@@ -138,7 +143,7 @@ impl State {
 
 impl<O: Objects> Cache<O> {
     pub(crate) fn new(objects: O) -> Arc<Self> {
-        Arc::new(Self { objects, slots: Semaphore::new(PARALLEL), state: Mutex::default() })
+        Arc::new(Self { objects, slots: Semaphore::new(SLOTS), state: Mutex::default() })
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -154,6 +159,8 @@ impl<O: Objects> Cache<O> {
     ) -> Result<Bytes, ArchiveError> {
         if let Some((start, mut outcome)) = self.want(offset, limit)
             && let Ok(ended) = outcome.wait_for(Option::is_some).await.map(|it| it.clone())
+            // A download that was begun ahead may have met expired bytes before the wanted ones.
+            && !(start < offset && matches!(ended, Some(Err(ArchiveError::Expired { .. }))))
             && let Some(bytes) = ended.transpose()?
         {
             // Callers expect the prefix or suffix of an entry in one piece.
@@ -172,20 +179,25 @@ impl<O: Objects> Cache<O> {
         let (turn, step) = (state.turn, state.step_bytes.clamp(STEP_BYTES_MIN, READ_BYTES.get()));
         let needed_end = offset + Length::new(limit.get().clamp(1, step));
         let run = (offset - state.run_start(offset)).get();
-        let ahead = (run / AHEAD_PARTS).min(AHEAD_STEPS * step);
+        // Whoever has asked for these bytes before knows best what comes next.
+        let was_asked_for = state.around(offset).is_some_and(|(_, it)| !it.is_ahead);
+        let ahead = if was_asked_for { 0 } else { (run / AHEAD_PARTS).min(AHEAD_STEPS * step) };
         let mut at = offset;
         while at < needed_end + Length::new(ahead) {
             if let Some((_, known)) = state.around(at) {
                 (known.turn, at) = (turn, known.end);
                 continue;
             }
-            let is_due = at < needed_end || state.pending < PARALLEL;
+            let is_due = at < needed_end || state.pending < PENDING_MAX;
             let Some(object_end) = self.objects.end_around(at).filter(|_| is_due) else { break };
             let size = needed_end.get().saturating_sub(at.get()).max(ahead / 2);
             let next = state.downloads.range(at..).next().map_or(object_end, |(start, _)| *start);
             let end = (at + Length::new(size.clamp(BYTES_MIN, step))).min(object_end).min(next);
             let (run_start, outcome) = (state.run_start(at), self.begin(at, end - at));
-            state.downloads.insert(at, Download { end, run_start, turn, kept: None, outcome });
+            let is_ahead = at >= needed_end;
+            state
+                .downloads
+                .insert(at, Download { end, run_start, is_ahead, turn, kept: None, outcome });
             (state.pending, at) = (state.pending + 1, end);
         }
         state.around(offset).map(|(start, it)| (start, it.outcome.clone()))
@@ -194,7 +206,8 @@ impl<O: Objects> Cache<O> {
     fn begin(self: &Arc<Self>, start: Offset, length: Length) -> Outcome {
         let (cache, (done, outcome)) = (Arc::clone(self), watch::channel(None));
         machine::spawn(async move {
-            let slot = cache.slots.acquire().await;
+            let slots = u32::try_from((length.get() + SLOT_BYTES / 2) / SLOT_BYTES);
+            let slot = cache.slots.acquire_many(slots.map_or(1, |it| it.max(1))).await;
             let began = Instant::now();
             let bytes = cache.objects.bytes(start, length).await;
             cache.state().finish(start, bytes.as_ref().ok().map(Bytes::len), began.elapsed());

@@ -1,98 +1,94 @@
 //! What an archive holds, by the names and sizes of its objects (S44).
 
+use std::cmp::Reverse;
 use std::ops::Range;
 
-use loglog_proto::header::HEADER;
-use loglog_proto::limits::POSITION_MAX;
 use loglog_proto::{Length, Offset};
+
+use crate::object::{Form, Object};
 
 /// Larger parts are not joined with others, so that a round never uploads much again.
 const JOINED_BYTES_MAX: Length = Length::new(1 << 20);
 
-/// A segment's header, and its batches from `from` to `to`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Object {
-    pub(crate) base: Offset,
-    pub(crate) from: Offset,
-    pub(crate) to: Offset,
-    /// Whether it is the whole file of a sealed segment, and not a part.
-    pub(crate) is_sealed: bool,
-}
-
-impl Object {
-    /// `None` for an object that is not ours.
-    pub(crate) fn parse(name: &str, size: u64) -> Option<Self> {
-        let offset = |hex: &str| {
-            u64::from_str_radix(hex, 16).ok().filter(|it| *it <= POSITION_MAX).map(Offset::new)
-        };
-        let (base, rest) = name.split_once('.')?;
-        let base = offset(base)?;
-        let object = if rest == "seg" {
-            let length = Length::new(size.saturating_sub(HEADER as u64).clamp(1, POSITION_MAX));
-            Self { base, from: base, to: base + length, is_sealed: true }
-        } else {
-            let (from, to) = rest.strip_suffix(".part")?.split_once('-')?;
-            Self { base, from: offset(from)?, to: offset(to)?, is_sealed: false }
-        };
-        (base <= object.from && object.from < object.to && object.name() == name).then_some(object)
-    }
-
-    pub(crate) fn name(&self) -> String {
-        let [base, from, to] = [self.base, self.from, self.to].map(Offset::get);
-        match self.is_sealed {
-            true => format!("{base:016x}.seg"),
-            false => format!("{base:016x}.{from:016x}-{to:016x}.part"),
-        }
-    }
-
-    /// Where the log's byte at `offset` lies in the object.
-    pub(crate) fn position(&self, offset: Offset) -> u64 {
-        HEADER as u64 + (offset - self.from).get()
-    }
-
-    /// Whether `other` is a part that adds nothing to this object. No two replace each other.
-    fn replaces(&self, other: &Self) -> bool {
-        self != other && !other.is_sealed && self.from <= other.from && other.to <= self.to
-    }
-}
-
-/// The objects of an archive, in order. Parts may overlap.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Contents(Vec<Object>);
+pub(crate) struct Contents {
+    /// Those that have bytes, in order. Parts may overlap.
+    objects: Vec<Object>,
+    /// Those of the form [`Form::Gone`], in order. They may overlap each other and all others.
+    gone: Vec<Object>,
+}
 
 impl Contents {
     /// Takes a new listing of the segments from `base` on.
     pub(crate) fn update(&mut self, base: Offset, mut listed: Vec<Object>) {
-        self.0.truncate(self.0.partition_point(|object| object.base < base));
+        self.objects.truncate(self.objects.partition_point(|object| object.base < base));
+        self.gone.retain(|it| !it.is_listed_from(base));
+        self.gone.extend(listed.extract_if(.., |it| it.is_gone()));
+        self.gone.sort_unstable();
         listed.sort_unstable();
-        self.0.append(&mut listed);
+        self.objects.append(&mut listed);
     }
 
     pub(crate) fn insert(&mut self, object: Object) {
-        if let Err(at) = self.0.binary_search(&object) {
-            self.0.insert(at, object);
+        let list = if object.is_gone() { &mut self.gone } else { &mut self.objects };
+        if let Err(at) = list.binary_search(&object) {
+            list.insert(at, object);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, object: &Object) {
+        let list = if object.is_gone() { &mut self.gone } else { &mut self.objects };
+        if let Ok(at) = list.binary_search(object) {
+            list.remove(at);
         }
     }
 
     /// Forgets all but the last segment.
     pub(crate) fn keep_last(&mut self) {
-        let base = self.0.last().map(|last| last.base);
-        self.0.retain(|object| Some(object.base) == base);
+        let base = self.objects.last().map(|last| last.base);
+        self.objects.retain(|object| Some(object.base) == base);
     }
 
     pub(crate) fn objects(&self) -> &[Object] {
-        &self.0
+        &self.objects
+    }
+
+    pub(crate) fn gone(&self) -> &[Object] {
+        &self.gone
+    }
+
+    /// Those of all forms, in order.
+    pub(crate) fn all(&self) -> Vec<Object> {
+        let mut all = [&self.objects[..], &self.gone].concat();
+        all.sort();
+        all
+    }
+
+    /// Where the first object of any form begins.
+    pub(crate) fn start(&self) -> Option<Offset> {
+        self.objects.first().into_iter().chain(self.gone.first()).map(|it| it.base).min()
+    }
+
+    /// The objects that lack bytes of their ranges.
+    pub(crate) fn expired(&self) -> impl Iterator<Item = &Object> {
+        self.objects.iter().chain(&self.gone).filter(|it| it.statement().is_some())
+    }
+
+    /// The base of the first segment from `offset` on that an object has without gaps.
+    pub(crate) fn next_whole(&self, offset: Offset) -> Option<Offset> {
+        let later = &self.objects[self.objects.partition_point(|it| it.base < offset)..];
+        later.iter().find(|it| it.statement().is_none()).map(|it| it.base)
     }
 
     /// The objects of the last segment that begins at or before `offset`.
     pub(crate) fn around(&self, offset: Offset) -> &[Object] {
-        let before = &self.0[..self.0.partition_point(|object| object.base <= offset)];
+        let before = &self.objects[..self.objects.partition_point(|object| object.base <= offset)];
         before.chunk_by(|a, b| a.base == b.base).next_back().unwrap_or_default()
     }
 
     /// The object that reaches furthest.
     pub(crate) fn last(&self) -> Option<Object> {
-        furthest(self.around(self.0.last()?.base).iter())
+        furthest(self.around(self.objects.last()?.base).iter())
     }
 
     /// The object with the byte at `offset` that reaches furthest.
@@ -105,15 +101,20 @@ impl Contents {
         let whole = |objects: &[Object]| {
             let reach =
                 |end: Offset, it: &Object| if it.from <= end { end.max(it.to) } else { end };
-            objects[0].base..objects.iter().fold(objects[0].base, reach)
+            let unexpired = objects.iter().filter(|it| it.statement().is_none());
+            objects[0].base..unexpired.fold(objects[0].base, reach)
         };
-        self.0.chunk_by(|a, b| a.base == b.base).map(whole).filter(|it| !it.is_empty()).collect()
+        self.objects
+            .chunk_by(|a, b| a.base == b.base)
+            .map(whole)
+            .filter(|it| !it.is_empty())
+            .collect()
     }
 
-    /// The offsets that it has, with a hole between any two ranges.
+    /// The offsets that it has or has let go, with a hole between any two ranges.
     pub(crate) fn ranges(&self) -> Vec<Range<Offset>> {
         let mut ranges = Vec::<Range<Offset>>::new();
-        for object in &self.0 {
+        for object in self.all() {
             match ranges.last_mut() {
                 Some(last) if object.from <= last.end => last.end = last.end.max(object.to),
                 _ => ranges.push(object.from..object.to),
@@ -123,8 +124,8 @@ impl Contents {
     }
 
     pub(crate) fn holes(&self) -> Vec<Range<Offset>> {
-        let mut end = self.0.first().map(|first| first.base).unwrap_or_default();
-        let gaps = self.0.iter().map(|object| {
+        let mut end = self.start().unwrap_or_default();
+        let gaps = self.all().into_iter().map(|object| {
             let gap = end..object.from;
             end = end.max(object.to);
             gap
@@ -148,22 +149,27 @@ impl Contents {
         {
             from = part.from;
         }
-        Some(Object { base, from, to, is_sealed: false })
+        Some(Object { base, from, to, form: Form::Part })
     }
 
     /// Takes out the parts whose bytes one other object has.
     pub(crate) fn take_replaced(&mut self) -> Vec<Object> {
-        let is_replaced = |part: &Object| {
-            !part.is_sealed && self.around(part.base).iter().any(|other| other.replaces(part))
+        // No two objects replace each other.
+        let replaces = |other: &Object, part: &Object| {
+            other != part && other.from <= part.from && part.to <= other.to
         };
-        let replaced: Vec<Object> = self.0.iter().copied().filter(is_replaced).collect();
-        self.0.retain(|object| replaced.binary_search(object).is_err());
+        let is_replaced = |part: &Object| {
+            !part.is_sealed() && self.around(part.base).iter().any(|it| replaces(it, part))
+        };
+        let replaced: Vec<Object> = self.objects.iter().copied().filter(is_replaced).collect();
+        self.objects.retain(|object| replaced.binary_search(object).is_err());
         replaced
     }
 }
 
+/// Of several that reach equally far, it takes the one that lacks the least.
 fn furthest<'a>(objects: impl Iterator<Item = &'a Object>) -> Option<Object> {
-    objects.max_by_key(|object| (object.to, object.is_sealed)).copied()
+    objects.max_by_key(|it| (it.to, Reverse(it.statement()), it.is_sealed())).copied()
 }
 
 #[cfg(test)]
@@ -172,18 +178,6 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-
-    #[test]
-    fn only_our_names_are_objects() {
-        let sealed = Object::parse("0000000000000100.seg", 74).unwrap();
-        assert_eq!((sealed.from.get(), sealed.to.get()), (256, 266));
-        let part = Object { is_sealed: false, ..sealed };
-        assert_eq!(Object::parse(&part.name(), 74), Some(part));
-        let backwards = Object { to: Offset::ZERO, ..part }.name();
-        for name in ["100.seg", "ffffffffffffffff.seg", "0000000000000100.seg#1", &backwards, ""] {
-            assert_eq!(Object::parse(name, u64::MAX), None, "{name}");
-        }
-    }
 
     proptest! {
         /// Each step: which archiver, whether it lists first, the log's growth, whether it deletes.
@@ -203,12 +197,12 @@ mod tests {
                 store.insert(part);
                 seen.insert(part);
                 let replaced = seen.take_replaced();
-                store.0.retain(|object| !(deletes && replaced.contains(object)));
+                store.objects.retain(|object| !(deletes && replaced.contains(object)));
                 prop_assert_eq!(store.segments(), [Offset::ZERO..end]);
                 prop_assert_eq!(store.holes(), []);
             }
             store.take_replaced();
-            prop_assert!(store.0.len() < 20, "{}", store.0.len());
+            prop_assert!(store.objects.len() < 20, "{}", store.objects.len());
         }
     }
 }

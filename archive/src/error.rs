@@ -41,6 +41,9 @@ pub enum ArchiveError {
     /// The archive lacks a range of offsets.
     #[error("the archive lacks the offsets {from} to {to}")]
     Hole { from: Offset, to: Offset },
+    /// The archive has let a byte go, since nothing needed it any more.
+    #[error("offset {offset} has expired in the archive, whose entries go on at offset {next}")]
+    Expired { offset: Offset, next: Offset },
     /// An object of the archive is damaged.
     #[error("{object} is damaged: {what}")]
     Damaged { object: String, what: String },

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use loglog_proto::Offset;
 
-use crate::contents::Object;
+use crate::object::{Form, Object};
 
 /// No archiver still writes to a temporary file that has not changed for so long.
 const ABANDONED_AFTER: Duration = Duration::from_secs(3600);
@@ -52,7 +52,7 @@ impl Folder {
         let (parts, mut others): (Vec<_>, Vec<_>) =
             self.names()?.into_iter().partition(|name| name.ends_with(".part"));
         let mut objects = self.objects(&parts)?;
-        let sealed = |part: &Object| Object { is_sealed: true, ..*part }.name();
+        let sealed = |part: &Object| Object { form: Form::Sealed, ..*part }.name();
         objects.extend(self.objects(&objects.iter().map(sealed).collect::<Vec<_>>())?);
         others.retain(|name| name.ends_with(".seg"));
         while let Some((at, _)) = others.iter().enumerate().max_by_key(|(_, name)| *name) {
@@ -100,7 +100,7 @@ impl Folder {
         }
     }
 
-    fn names(&self) -> io::Result<Vec<String>> {
+    pub(crate) fn names(&self) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
         for file in unless_missing(fs::read_dir(&self.path))?.into_iter().flatten() {
             names.extend(file?.file_name().into_string());

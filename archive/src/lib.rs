@@ -30,21 +30,28 @@ mod cache;
 mod contents;
 mod environment;
 mod error;
+mod expiry;
 mod failure;
 mod folder;
+mod notes;
 mod notice;
+mod object;
 mod origin;
+mod read_back;
 mod retry;
 mod scan;
 mod serve;
 mod simulated;
 mod source;
 mod store;
+mod thin;
 mod transport;
 
 pub use archive::Archive;
 pub use archiver::{Archiver, ArchiverEvent};
 pub use error::ArchiveError;
+#[doc(hidden)]
+pub use expiry::{Expiry, Wanted};
 pub use notice::on_notice;
 #[doc(hidden)]
 pub use origin::Origin;

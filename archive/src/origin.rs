@@ -6,20 +6,32 @@
 //!
 //! Source: docs/reference/format.md#archives.
 
+use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
+use bytes::Bytes;
+use loglog_platform::clock::unix_ms;
 use loglog_proto::header::SegmentHeader;
+use loglog_proto::limits::POSITION_MAX;
 use loglog_proto::{ClusterId, Offset};
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 
 use crate::archive::Archive;
-use crate::contents::Object;
+use crate::contents::Contents;
 use crate::error::ArchiveError;
+use crate::notes::Note;
+use crate::object::Object;
 use crate::store::{Store, from_hex, to_hex};
+use crate::thin;
 
 /// So many restores may follow each other before one has taken over its segments. A longer chain is
 /// a circle.
 const DEPTH_MAX: usize = 8;
+/// A drill that was abandoned keeps the old bucket from shrinking no longer than this.
+const PINNED_FOR: Duration = DAY.saturating_mul(30);
+const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// Segments of another archive that a log needs, and its nodes never had.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +45,9 @@ pub struct Origin {
     pub from: Offset,
     /// Where the restored log begins.
     pub to: Offset,
+    /// Where the restore has ended. An object that has expired for a later point may lack what the
+    /// restored log needs.
+    pub point: Offset,
 }
 
 /// The origin of an archive, as the last listings have found it.
@@ -81,8 +96,7 @@ impl Inheritance {
             let wanted = origin.from.max(base)..origin.to.min(first);
             if !wanted.is_empty() {
                 let archive = self.open(store, &origin).await?;
-                let contents = archive.contents().clone();
-                objects.extend(contents.objects().iter().filter(|it| wanted.contains(&it.base)));
+                objects.extend(origin.objects_in(&archive.contents(), &wanted));
                 *self.known() = Some((archive, wanted.end));
             }
             return Ok(objects);
@@ -90,7 +104,7 @@ impl Inheritance {
     }
 
     async fn open(&self, store: &Store, origin: &Origin) -> Result<Archive, ArchiveError> {
-        let Origin { url, cluster, from, to } = origin;
+        let Origin { url, cluster, from, to, .. } = origin;
         let why = match self.depth < DEPTH_MAX {
             true => match Archive::open_at_depth(url, self.depth + 1).await {
                 Ok(archive) if archive.description().cluster == *cluster => return Ok(archive),
@@ -117,6 +131,58 @@ impl Origin {
         Store::open(url)?.origin().await
     }
 
+    /// The objects of the origin's `contents` for the segments in `wanted`. No two overlap, unless
+    /// they are of one segment.
+    fn objects_in(&self, contents: &Contents, wanted: &Range<Offset>) -> Vec<Object> {
+        let (mut found, mut end) = (Vec::new(), wanted.start);
+        let has_enough = |it: &&Object| it.statement().is_none_or(|it| it.point <= self.point);
+        let objects = contents.objects().iter().filter(|it| wanted.contains(&it.base));
+        let mut gone = contents.gone().iter().filter(has_enough).peekable();
+        for object in objects.filter(has_enough).map(Some).chain([None]) {
+            let next = object.map_or(wanted.end, |it| it.from);
+            while let Some(marker) = gone.peek().filter(|it| it.from < next) {
+                let range = marker.from.max(end)..marker.to.min(next);
+                end = end.max(range.end);
+                found.extend((!range.is_empty()).then(|| Object::of(range, marker.form)));
+                if marker.to > next {
+                    break;
+                }
+                gone.next();
+            }
+            found.extend(object);
+            end = end.max(object.map_or(end, |it| it.to));
+        }
+        found
+    }
+
+    /// Keeps the origin's expiry away from these segments for 30 days, on behalf of the restored log
+    /// `holder`. Whoever lists the origin afterwards sees all that has expired before.
+    ///
+    /// # Errors
+    /// [`ArchiveError`] if the origin cannot be written.
+    pub async fn pin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
+        Store::open(&self.url)?.pin(holder, self.from..self.to, PINNED_FOR).await
+    }
+
+    /// Pins again if the newest pin of `holder` is a day old.
+    async fn renew_pin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
+        let until = |note| match note {
+            Note::Pin { holder: by, until, .. } if by == holder => Some(until),
+            _ => None,
+        };
+        let newest = Store::open(&self.url)?.notes().await?.into_iter().filter_map(until).max();
+        let fresh = Duration::from_millis(unix_ms()) + PINNED_FOR - DAY;
+        if newest.is_some_and(|until| until <= fresh) { self.pin(holder).await } else { Ok(()) }
+    }
+
+    /// Removes the pins of `holder`.
+    ///
+    /// # Errors
+    /// As [`Origin::pin`].
+    pub async fn unpin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
+        Store::open(&self.url)?.unpin(holder).await
+    }
+
     /// Copies all that the archive at `url` still needs of it. Several programs may do so at once.
     ///
     /// # Errors
@@ -124,26 +190,79 @@ impl Origin {
     /// longer look for it there. The next call continues where this one has stopped.
     pub async fn take_over(&self, url: &str) -> Result<(), ArchiveError> {
         let archive = Archive::open(url).await?;
-        let (store, mut start) = (&archive.store, self.to);
-        for segment in archive.segments().into_iter().rev().filter(|it| it.start < self.to) {
-            let (base, to) = (segment.start, segment.end);
+        let (cluster, mut start) = (archive.description().cluster, self.to);
+        let (all, mut pinned) = (archive.contents().all(), Instant::now());
+        // The credentials may only allow reading, and the restore has said so then.
+        let _ = self.renew_pin(cluster).await;
+        for segment in all.chunk_by(|a, b| a.base == b.base).rev().filter(|it| it[0].base < self.to)
+        {
+            let (base, to) =
+                (segment[0].base, segment.iter().fold(Offset::ZERO, |end, it| end.max(it.to)));
             if to < start {
                 return Err(ArchiveError::Hole { from: to, to: start });
             }
             start = base;
-            let last = archive.contents().holding(base);
-            let Some(last) = last.filter(|it| archive.is_inherited(it)) else { continue };
-            let mut scan = archive.scan(segment).await?;
-            let cluster = archive.description().cluster;
-            let mut bytes = SegmentHeader { cluster, ..scan.scanned().header }.encode().to_vec();
-            while let Some(entries) = scan.next().await? {
-                bytes.extend_from_slice(&entries);
+            if archive.is_inherited(&segment[0]) {
+                copy(&archive, base..to, segment[0]).await?;
             }
-            store.put(&Object { base, from: base, to, ..last }, bytes.into()).await?;
+            if pinned.elapsed() >= DAY {
+                (_, pinned) = (self.renew_pin(cluster).await, Instant::now());
+            }
         }
         if self.from < start {
             return Err(ArchiveError::Hole { from: self.from, to: start });
         }
-        store.delete_origin().await
+        match self.unpin(cluster).await {
+            Err(error) if error.is_retryable() => Err(error),
+            // A pin that stays ends by itself.
+            _ => archive.store.delete_origin().await,
+        }
     }
+}
+
+#[doc(hidden)]
+impl Archive {
+    /// Keeps expiry away from all objects for a day, while a restore loads them.
+    ///
+    /// # Errors
+    /// [`ArchiveError`] if the store cannot be written.
+    pub async fn pin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
+        self.store.pin(holder, Offset::ZERO..Offset::new(POSITION_MAX), DAY).await
+    }
+
+    /// Removes the pins of `holder`.
+    ///
+    /// # Errors
+    /// As [`Archive::pin`].
+    pub async fn unpin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
+        self.store.unpin(holder).await
+    }
+}
+
+/// Puts what the origin has of `range` into the store of `archive`. `first` is one of its objects.
+async fn copy(archive: &Archive, range: Range<Offset>, first: Object) -> Result<(), ArchiveError> {
+    let Some(source) = archive.contents().holding(range.start) else {
+        let lacks = ArchiveError::Hole { from: range.start, to: first.from };
+        return if first.is_gone() {
+            archive.store.put(&first, Bytes::new()).await
+        } else {
+            Err(lacks)
+        };
+    };
+    let cluster = archive.description().cluster;
+    let header = SegmentHeader { cluster, ..archive.header(&source).await? };
+    let (object, bytes) = match source.statement() {
+        Some(statement) => {
+            thin::encode(&header, range.end, statement, &archive.stretches(&source).await?)
+        }
+        None => {
+            let (mut scan, mut bytes) =
+                (archive.scan(range.clone()).await?, header.encode().to_vec());
+            while let Some(entries) = scan.next().await? {
+                bytes.extend_from_slice(&entries);
+            }
+            (Object::of(range, source.form), bytes.into())
+        }
+    };
+    archive.store.put(&object, bytes).await
 }

@@ -9,8 +9,8 @@ use loglog_proto::walk::{BatchError, whole_batches};
 use loglog_proto::{Index, Length, Offset};
 
 use crate::archive::Archive;
-use crate::contents::Object;
 use crate::error::ArchiveError;
+use crate::object::{Form, Object};
 
 /// Bytes that are asked for at a time: enough that the delay of a request matters little.
 pub(crate) const READ_BYTES: Length = Length::new(4 << 20);
@@ -43,7 +43,10 @@ impl Archive {
     /// # Errors
     /// [`ArchiveError`] if its header cannot be read.
     pub async fn scan(&self, range: Range<Offset>) -> Result<SegmentScan, ArchiveError> {
-        let read = |object| async move { self.header(&object).await };
+        let read = |object: Object| async move {
+            self.require_whole(&object, range.start)?;
+            self.header(&object).await
+        };
         let header = self.with_object(range.start, read).await?;
         let scanned =
             Scanned { header, end: range.start, next_index: header.base_index, entries: 0 };
@@ -61,7 +64,7 @@ impl Archive {
         {
             return Ok(());
         }
-        let object = Object { base, from: base, to: base, is_sealed: true };
+        let object = Object { base, from: base, to: base, form: Form::Sealed };
         Err(self.damaged(&object, "it does not continue the segment before it"))
     }
 
@@ -69,7 +72,7 @@ impl Archive {
     pub async fn check_parts(&self) -> Vec<ArchiveError> {
         let objects = self.contents().objects().to_vec();
         let mut errors = Vec::new();
-        for part in objects.iter().filter(|object| !object.is_sealed) {
+        for part in objects.iter().filter(|object| !object.is_sealed()) {
             match self.check_part(part).await {
                 Ok(()) | Err(ArchiveError::Gone { .. }) => {}
                 // The others would each wait for the store in vain.
@@ -108,6 +111,7 @@ impl SegmentScan {
         let (begin, mut limit) = (self.scanned.end, READ_BYTES);
         while self.scanned.end == begin && begin < self.end {
             let (object, bytes) = self.archive.read(begin, limit).await?;
+            self.archive.require_whole(&object, begin)?;
             limit = self.walk(&object, &bytes)?;
             if self.scanned.end > begin {
                 return Ok(Some(bytes.slice(..(self.scanned.end - begin).as_usize())));

@@ -161,7 +161,7 @@ impl Server {
             RequestBody::Read(read) => ResponseBody::Data(self.read(read).await?),
             RequestBody::End { .. } => {
                 let end = self.newest_end().await?;
-                ResponseBody::End { start: self.archive.range().start, end, term: None }
+                ResponseBody::End { start: self.archive.entries_start(), end, term: None }
             }
             RequestBody::Manage(manage) if let Change::Since { unix_ms, end } = manage.what => {
                 let found = Some(self.search(unix_ms, end).await?);
@@ -231,7 +231,6 @@ impl Server {
 
     fn welcome(&self) -> Welcome {
         let node = NodeId::new(1).expect("one is not zero");
-        let range = self.archive.range();
         Welcome {
             version: PROTOCOL.newest,
             cluster: self.archive.description().cluster,
@@ -239,8 +238,8 @@ impl Server {
             leader: Some(node),
             members: Vec::new(),
             limits: WireLimits::with_connection_bytes(PAYLOAD_BYTES_MAX as u64),
-            start: range.start,
-            end: range.end,
+            start: self.archive.entries_start(),
+            end: self.archive.range().end,
             name: None,
             may: None,
             writer_prefix: None,
@@ -251,6 +250,8 @@ impl Server {
     fn refusal(&self, error: ArchiveError) -> Refusal {
         match error {
             ArchiveError::Hole { from, to } => Refusal::trimmed(from, to),
+            // A reader goes on there by itself, if it has missed no user's entry (S48).
+            ArchiveError::Expired { offset, next } => Refusal::trimmed(offset, next),
             ArchiveError::Cold { .. } => Refusal::new(Code::Forbidden, error.to_string()),
             error if error.is_retryable() => {
                 // The client repeats its request, and one that follows the log never says why.

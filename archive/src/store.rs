@@ -19,10 +19,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::bucket::Bucket;
-use crate::contents::Object;
 use crate::error::ArchiveError;
 use crate::failure::{Failure, is_denial, with_cause};
 use crate::folder::Folder;
+use crate::notes::{self, Note};
+use crate::object::Object;
 use crate::origin::Origin;
 use crate::retry::Retries;
 
@@ -134,16 +135,55 @@ impl Store {
             StoreBackend::Folder(folder) => return self.list_folder(folder, Some(base)).await,
             StoreBackend::Bucket(bucket) => bucket,
         };
-        let (mut objects, mut token) = (Vec::new(), None);
+        // Foreign keys are better not listed at all: they may be many, and the library fails on
+        // one such as `a//b`. Our names begin with a zero in any log below an exabyte.
+        let names = self.list_bucket(bucket, "0", &format!("{:016x}", base.get())).await?;
+        let objects = names.iter().filter_map(|(name, size)| Object::parse(name, *size));
+        Ok(objects.filter(|it| it.is_listed_from(base)).collect())
+    }
+
+    /// At least the names with this `prefix` that sort behind `after`, each with its object's size.
+    async fn list_bucket(
+        &self,
+        bucket: &Bucket,
+        prefix: &str,
+        after: &str,
+    ) -> Result<Vec<(String, u64)>, ArchiveError> {
+        let (mut names, mut token) = (Vec::new(), None);
         loop {
-            let (page, next) =
-                self.request("list", "", || bucket.list(base, token.clone())).await?;
-            objects.extend(page.into_iter().filter(|object| object.base >= base));
+            let attempt = || bucket.list(prefix, after, token.clone());
+            let (page, next) = self.request("list", "", attempt).await?;
+            names.extend(page);
             token = next;
             if token.is_none() {
-                return Ok(objects);
+                return Ok(names);
             }
         }
+    }
+
+    pub(crate) async fn notes(&self) -> Result<Vec<Note>, ArchiveError> {
+        let names = match &self.place {
+            StoreBackend::Folder(folder) => {
+                let attempt = || {
+                    let folder = Arc::clone(folder);
+                    blocking(move || folder.names())
+                };
+                self.request("list", "", attempt).await?
+            }
+            StoreBackend::Bucket(bucket) => {
+                let found = self.list_bucket(bucket, notes::PREFIX, notes::PREFIX).await?;
+                found.into_iter().map(|(name, _)| name).collect()
+            }
+        };
+        Ok(names.iter().filter_map(|it| Note::parse(it)).collect())
+    }
+
+    pub(crate) async fn put_note(&self, note: &Note) -> Result<(), ArchiveError> {
+        self.put_named(&note.name(), Bytes::new()).await
+    }
+
+    pub(crate) async fn delete_note(&self, note: &Note) -> Result<(), ArchiveError> {
+        self.delete_named(&note.name()).await
     }
 
     /// The objects of the last segment, and perhaps earlier ones. `last` is its base as last seen,
@@ -249,8 +289,11 @@ impl Store {
     }
 
     pub(crate) async fn put(&self, object: &Object, bytes: Bytes) -> Result<(), ArchiveError> {
-        let name = object.name();
-        self.request("write", &name, || self.put_once(&name, &bytes, PutMode::Overwrite)).await
+        self.put_named(&object.name(), bytes).await
+    }
+
+    async fn put_named(&self, name: &str, bytes: Bytes) -> Result<(), ArchiveError> {
+        self.request("write", name, || self.put_once(name, &bytes, PutMode::Overwrite)).await
     }
 
     async fn put_once(&self, name: &str, bytes: &Bytes, mode: PutMode) -> object_store::Result<()> {
@@ -335,8 +378,7 @@ impl Store {
     }
 
     pub(crate) async fn set_origin(&self, origin: &Origin) -> Result<(), ArchiveError> {
-        let bytes = encode(origin);
-        self.request("write", ORIGIN, || self.put_once(ORIGIN, &bytes, PutMode::Overwrite)).await
+        self.put_named(ORIGIN, encode(origin)).await
     }
 
     pub(crate) async fn delete_origin(&self) -> Result<(), ArchiveError> {
@@ -344,9 +386,7 @@ impl Store {
     }
 
     pub(crate) async fn describe(&self, description: &Description) -> Result<(), ArchiveError> {
-        let bytes = encode(description);
-        let attempt = || self.put_once(DESCRIPTION, &bytes, PutMode::Overwrite);
-        self.request("write", DESCRIPTION, attempt).await
+        self.put_named(DESCRIPTION, encode(description)).await
     }
 
     /// Fails only if the store denies writes. It tries to create `description`, which exists.

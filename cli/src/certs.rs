@@ -31,6 +31,8 @@ use crate::members::node_id;
 const DAY: Duration = Duration::from_secs(86_400);
 /// How long a certificate is valid by default.
 pub(crate) const DAYS: u32 = 365;
+/// Names the restored cluster that an authority serves in place of the one in its certificate.
+pub(crate) const CLUSTER_FILE: &str = "cluster";
 const CA_DAYS: u32 = 3650;
 const PASSWORD_BYTES_MAX: usize = 4096;
 /// Clocks differ, and a certificate should work at once.
@@ -174,6 +176,11 @@ pub(crate) fn issue_client(dir: &Path, name: &str, hosts: &[String], days: u32) 
     Authority::open(dir)?.issue(&dir.join(name), &[&[name.to_owned()], hosts].concat(), days)
 }
 
+/// The cluster for which the authority in `dir` signs the certificates of nodes.
+pub(crate) fn cluster_of(dir: &Path) -> Outcome<ClusterId> {
+    Ok(Authority::open(dir)?.cluster)
+}
+
 /// What signs the certificates of one cluster.
 struct Authority {
     cluster: ClusterId,
@@ -231,6 +238,13 @@ impl Authority {
             .iter()
             .find_map(|name| name.strip_prefix("ca.")?.strip_suffix(".loglog")?.parse().ok())
             .ok_or_else(|| no_authority("no authority that `loglog certs new` has made"))?;
+        let file = dir.join(CLUSTER_FILE);
+        let cluster = match file.exists() {
+            true => pem::text(&file).map_err(unread)?.trim().parse().map_err(|_| {
+                Stop::failed(format!("{}: write only the cluster's id there", file.display()))
+            })?,
+            false => cluster,
+        };
         let issuer = Issuer::from_ca_cert_der(&own, key).map_err(failed)?;
         Ok(Self { cluster, certificate, issuer })
     }

@@ -43,6 +43,9 @@ mod unused;
 mod upgrade;
 mod verify;
 
+pub use archive::window::{Expirer, Window};
+pub use restore::restore_on;
+
 use std::io::Write as _;
 use std::process::ExitCode;
 

@@ -16,12 +16,14 @@ use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::table::grouped;
 use loglog_cli_common::tell;
+use loglog_platform::machine;
 use loglog_proto::entry::{Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
+use loglog_proto::versions::GAPS_IN_ARCHIVES;
 use loglog_proto::walk::last_entry;
 use loglog_proto::{ClusterId, Length, Offset, RaftId};
-use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, OsVfs, Restore, Vfs as _};
+use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, Restore, Vfs};
 use serde_json::json;
 use tokio::runtime::Handle;
 
@@ -64,7 +66,7 @@ pub(crate) struct Args {
     until: Option<SystemTime>,
 
     /// Leave out the segments before this offset, or with `hold` those before the gateways' data.
-    /// Topics keep their older records in the archive. The last 256 MiB are always restored, since
+    /// Topics and streams keep their older data in the archive. The last 256 MiB are always restored, since
     /// they contain the names of writers and cursors
     #[arg(long, value_name = "OFFSET|hold")]
     from: Option<From>,
@@ -100,59 +102,166 @@ struct Job {
     has_failed: AtomicBool,
     /// An archive's description does not tell the level that its control entries need.
     level: AtomicU32,
-    /// A hold that had passed records, since the old archive has them. It must protect those that
-    /// are restored until the new archive has them.
-    lowered: Option<Hold>,
+    /// The gateways' holds may have passed data, since the old archive has it. They must protect
+    /// what is restored until the new archive has that.
+    lowered: Vec<Hold>,
 }
 
-pub(crate) async fn run(args: Args) -> Outcome {
-    let archive = Archive::open(&args.url).await?;
-    let (segments, needs) = choose(&archive, &args).await.map_err(with_advice)?;
-    let (start, end) = (segments[0].start, segments[segments.len() - 1].end);
-    let target = match &args.config {
-        Some(file) => Target::configured(file, &args.url, archive.description().cluster).await?,
-        None => Target::at(args.dir.clone().unwrap_or_default()),
+/// What a restore has made.
+struct Restored {
+    cluster: ClusterId,
+    range: Range<Offset>,
+    entries: u64,
+    losses: Vec<Loss>,
+    origin: Option<Origin>,
+}
+
+/// Restores the archive at `url` up to `end` as `--from hold` does, for a single node whose log lies
+/// in `dir` of a simulated `disk`, and whose parts keep their files in `parts_dir`.
+///
+/// # Errors
+/// What the command would say, also if the result is not whole.
+pub async fn restore_on(
+    (disk, dir): (Arc<dyn Vfs>, &Path),
+    parts_dir: &Path,
+    url: &str,
+    end: Offset,
+) -> Result<ClusterId, String> {
+    let (url, from) = (url.to_owned(), Some(From::Hold));
+    let args =
+        Args { url, dir: None, config: None, end: Some(end), until: None, from, json: false };
+    let restoring = async |archive: Archive| {
+        let chosen = choose(&archive, &args).await?;
+        let target = Target { disk, parts_dir: parts_dir.to_owned(), ..Target::at(dir.to_owned()) };
+        make(archive, &args.url, chosen, &target).await
     };
-    let origin = origin(&archive, &args.url, &needs, start)?;
+    match while_pinned(&args.url, restoring).await {
+        Ok(Restored { cluster, losses, .. }) if losses.is_empty() => Ok(cluster),
+        Ok(Restored { losses, .. }) => Err(Loss::lines(&losses).join("; ")),
+        Err(Stop::Failure(_, why)) => Err(why),
+        Err(_) => Err("the restore was stopped".to_owned()),
+    }
+}
+
+/// Gives `restore` a listing from which the old cluster's expiry deletes nothing meanwhile.
+async fn while_pinned<T>(
+    url: &str,
+    restore: impl AsyncFnOnce(Archive) -> Outcome<T>,
+) -> Outcome<T> {
+    let archive = Archive::open(url).await?;
+    let (holder, _) = draw_identity(archive.description().cluster);
+    if archive.pin(holder).await.is_err() {
+        // The credentials may only allow reading. A restore that expiry overtakes then fails.
+        return restore(archive).await;
+    }
+    let done = async { restore(Archive::open(url).await?).await }.await;
+    // A pin that stays ends by itself.
+    let _ = archive.unpin(holder).await;
+    done
+}
+
+async fn make(
+    archive: Archive,
+    url: &str,
+    (segments, needs): (Vec<Range<Offset>>, Needs),
+    target: &Target,
+) -> Outcome<Restored> {
+    let (start, end) = (segments[0].start, segments[segments.len() - 1].end);
+    let origin = origin(&archive, url, &needs, start..end)?;
     if let Some(cure) = target.tier_lacks.filter(|_| origin.is_some()) {
+        let or = if archive.unexpired_start() > archive.range().start {
+            ""
+        } else {
+            ". Or leave --from out"
+        };
         let message = format!(
-            "topics have records before offset {start}, which stay in the archive: {cure}. Or \
-             leave --from out"
+            "topics or streams have data before offset {start}, which stays in the archive: \
+             {cure}{or}"
         );
         return Err(Stop::new(Exit::Usage, message));
     }
-    let losses = needs.losses(&archive, &[]);
-    let lowered = needs.tiered().map(|(hold, oldest)| hold.moved_back_to(oldest.max(start)));
+    let kept = [archive.segments(), archive.thinned()].concat();
+    let losses = needs.losses(&archive, &archive.known_damage().await?, kept);
+    let lowered = needs.oldest_data().map(|(hold, oldest)| hold.moved_back_to(oldest.max(start)));
     let (drawn, incarnation) = draw_identity(archive.description().cluster);
     let (cluster, (peer_address, client_address)) =
-        (target.cluster.unwrap_or(drawn), target.addresses);
+        (target.cluster.unwrap_or(drawn), target.addresses.clone());
     let member = Member { id: RaftId::new(target.node, incarnation), peer_address, client_address };
-    let dir = Restore::begin(Arc::new(OsVfs::new(true)), &target.dir).map_err(failed)?;
-    let bar = progress(Some((end - start).get()), false);
-    let (has_failed, level) = (AtomicBool::new(false), AtomicU32::new(0));
-    let job = Arc::new(Job { archive, dir, cluster, bar, has_failed, level, lowered });
-    let origin_file = target.dir.join(restored::ORIGIN_FILE);
+    let job = Arc::new(Job {
+        archive,
+        dir: Restore::begin(Arc::clone(&target.disk), &target.dir).map_err(failed)?,
+        cluster,
+        bar: progress(Some((end - start).get()), false),
+        has_failed: AtomicBool::new(false),
+        // A daemon that knows no origin would take the older records for lost.
+        level: AtomicU32::new(if origin.is_some() { GAPS_IN_ARCHIVES } else { 0 }),
+        lowered: lowered.collect(),
+    });
+    let origin_file = target.parts_dir.join(restored::ORIGIN_FILE);
     let restoring = async {
-        check_space(&target.dir, start..end, needs.lowest_hold())?;
+        check_space(target, start..end, needs.lowest_hold())?;
         // The origin is written first, since a node can start as soon as the log is complete.
         let _ = std::fs::remove_file(&origin_file);
         if let Some(origin) = &origin {
+            pin(origin, cluster).await?;
             crate::certs::write(&origin_file, &json!(origin).to_string(), 0o600)?;
         }
         job.restore(segments, member).await
     };
     let done = restoring.await;
     job.bar.finish_and_clear();
-    // The first error says more than one of cleaning up.
-    let clean_up = |_: &Stop| drop((std::fs::remove_file(&origin_file), job.dir.abandon()));
-    let entries = done.inspect_err(clean_up).map_err(with_advice)?;
+    if done.is_err() {
+        // The first error says more than one of cleaning up.
+        let _ = (std::fs::remove_file(&origin_file), job.dir.abandon());
+        if let Some(origin) = &origin {
+            let _ = origin.unpin(cluster).await;
+        }
+    }
+    Ok(Restored { cluster, range: start..end, entries: done.map_err(with_advice)?, losses, origin })
+}
+
+/// Keeps a cluster that still fills the old archive from deleting what the restored log needs.
+async fn pin(origin: &Origin, holder: ClusterId) -> Outcome {
+    if let Err(error) = origin.pin(holder).await {
+        tell!(
+            "loglog: {error}. So nothing keeps the old cluster from deleting what this one needs: \
+             stop it, or unset its archive.keep"
+        );
+    }
+    check_window(&Archive::open(&origin.url).await?, origin.point)
+}
+
+fn check_window(archive: &Archive, end: Offset) -> Outcome {
+    let earliest = archive.earliest_point();
+    let message = format!(
+        "what a restore up to offset {end} needs has expired (archive.keep): end it at offset \
+         {earliest} or later"
+    );
+    (earliest <= end).then_some(()).ok_or_else(|| Stop::new(Exit::NotFound, message))
+}
+
+pub(crate) async fn run(args: Args) -> Outcome {
+    let restoring = async |archive: Archive| {
+        let (chosen, old) =
+            (choose(&archive, &args).await.map_err(with_advice)?, archive.description().cluster);
+        let target = match &args.config {
+            Some(file) => Target::configured(file, &args.url, old).await?,
+            None => Target::at(args.dir.clone().unwrap_or_default()),
+        };
+        Ok((make(archive.clone(), &args.url, chosen, &target).await?, archive, target))
+    };
+    let (restored, archive, target) = while_pinned(&args.url, restoring).await?;
+    let Restored { cluster, range: Range { start, end }, entries, losses, origin } = restored;
     if args.config.is_some() {
         crate::certs::write(&target.dir.join(restored::FILE), "", 0o600)?;
     }
     let (mut output, dir, node) = (Output::new(), target.dir.display(), target.node);
-    warn_of_missing_names(start, end);
+    // Expiry keeps all that the nodes had, and they had all names.
+    if archive.earliest_point() == Offset::ZERO {
+        warn_of_missing_names(start, end);
+    }
     let kept_from = origin.as_ref().map_or(start, |it| it.from);
-    if job.archive.range().start < kept_from {
+    if archive.segments().first().is_some_and(|it| it.start < kept_from) {
         tell!("loglog: only {} keeps your programs' entries before offset {kept_from}", args.url);
     }
     Loss::lines(&losses).iter().for_each(|loss| tell!("loglog: not in the archive: {loss}"));
@@ -194,19 +303,29 @@ fn with_advice(stop: Stop) -> Stop {
     Stop::new(Exit::Damaged, format!("{why}. {advice}"))
 }
 
-/// What topics need of the archive at `url` before the `start` of the restored log.
-fn origin(archive: &Archive, url: &str, needs: &Needs, start: Offset) -> Outcome<Option<Origin>> {
+/// What topics and streams need of the archive at `url` before the restored `log`.
+fn origin(
+    archive: &Archive,
+    url: &str,
+    needs: &Needs,
+    log: Range<Offset>,
+) -> Outcome<Option<Origin>> {
     let (url, cluster) = (normal_url(url)?, archive.description().cluster);
-    let first = needs
-        .tiered()
-        .and_then(|(_, oldest)| archive.segments().into_iter().find(|it| it.end > oldest));
-    let from = first.map(|it| it.start).filter(|from| *from < start);
-    Ok(from.map(|from| Origin { url, cluster, from, to: start }))
+    let oldest = needs.oldest_data().map(|(_, oldest)| oldest).min();
+    let stored = [archive.segments(), archive.thinned()].concat().into_iter();
+    let from =
+        stored.filter(|it| oldest.is_some_and(|oldest| it.end > oldest)).map(|it| it.start).min();
+    let (to, point) = (log.start, log.end);
+    Ok(from.filter(|from| *from < to).map(|from| Origin { url, cluster, from, to, point }))
 }
 
-/// Fails unless the `log` fits into `dir`.
-fn check_space(dir: &Path, log: Range<Offset>, lowest: Option<&Hold>) -> Outcome {
-    let free = OsVfs::new(true).free_bytes(dir).map_err(failed)?;
+/// Fails unless the `log` fits into the target's directory.
+fn check_space(
+    Target { disk, dir, .. }: &Target,
+    log: Range<Offset>,
+    lowest: Option<&Hold>,
+) -> Outcome {
+    let free = disk.free_bytes(dir).map_err(failed)?;
     let needed = (log.end - log.start).get();
     let from_hold = lowest.map(|it| it.offset.min(log.end.saturating_back(WRITER_MEMORY)));
     let cure = match from_hold.filter(|from| (log.end - *from).get() < free.min(needed)) {
@@ -226,6 +345,7 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<(Vec<Range<Offset>>, 
     };
     let all = archive.range();
     let end = end.unwrap_or(all.end);
+    check_window(archive, end)?;
     let needs = Needs::of(archive, end).await?;
     let hold = needs.lowest_hold().filter(|_| args.from.is_some());
     let from = match (args.from, hold) {
@@ -248,7 +368,13 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<(Vec<Range<Offset>>, 
              `loglog read --time` shows when entries were appended"
         ));
     }
-    let mut start = from.min(end.saturating_back(WRITER_MEMORY));
+    let unexpired = if archive.earliest_point() > Offset::ZERO {
+        archive.unexpired_start()
+    } else {
+        Offset::ZERO
+    };
+    let from = from.max(unexpired);
+    let mut start = from.min(end.saturating_back(WRITER_MEMORY)).max(unexpired);
     for hole in archive.holes().into_iter().filter(|hole| hole.start < end) {
         if from < hole.end {
             return not_found(format!(
@@ -271,7 +397,7 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<(Vec<Range<Offset>>, 
     // What the archive lacks is lost anyway, and must not keep the rest from being restored.
     let is_left_out = |hold| {
         let mut kept = archive.segments().into_iter();
-        hold < segments[0].start
+        (unexpired..segments[0].start).contains(&hold)
             && kept.any(|it| it.contains(&hold))
             && archive.holes().iter().all(|hole| hole.end <= hold || hole.start >= end)
     };
@@ -298,12 +424,19 @@ impl Job {
     ) -> Outcome<u64> {
         let spawn = |range| {
             let (job, runtime) = (Arc::clone(self), Handle::current());
-            tokio::task::spawn_blocking(move || {
-                let done =
-                    (!job.has_failed.load(Relaxed)).then(|| runtime.block_on(job.segment(range)));
+            let work = async move {
+                let done = if job.has_failed.load(Relaxed) {
+                    None
+                } else {
+                    Some(job.segment(range).await)
+                };
                 job.has_failed.fetch_or(matches!(done, Some(Err(_))), Relaxed);
                 done
-            })
+            };
+            match machine::here().is_some() {
+                true => machine::spawn(work),
+                false => tokio::task::spawn_blocking(move || runtime.block_on(work)),
+            }
         };
         // The last one first: it shows a wrong --end. All threads end before the caller cleans up.
         let done: Vec<_> =
@@ -346,7 +479,7 @@ impl Job {
         let mut file = self.dir.segment(&header, range.end - range.start).map_err(failed)?;
         while let Some(mut bytes) = scan.next().await? {
             self.level.fetch_max(controls::level_needed(scanned.end, &bytes), Relaxed);
-            if let Some(hold) = &self.lowered {
+            for hold in &self.lowered {
                 let why =
                     || failed(format!("the entry with the hold {:?} is malformed", hold.name));
                 bytes = hold.restate(scanned.end, bytes).ok_or_else(why)?;

@@ -279,6 +279,25 @@ impl Client {
         source.list(from).await
     }
 
+    /// Reads the entries that begin in `range` from the archive, and checks their CRCs. Returns
+    /// where the last one ends.
+    ///
+    /// # Errors
+    /// Unless it is [retryable](Error::is_retryable), the archive has no sound copy of them.
+    #[doc(hidden)]
+    pub async fn check_archived(&self, range: Range<Offset>) -> Result<Offset, Error> {
+        let none = Error::Trimmed { offset: range.start, start: range.end };
+        let archive = self.archive().await?.ok_or(none)?.with_service_entries();
+        let chunk = (range.end - range.start).max(crate::Length::new(16 << 10));
+        let mut end = range.end;
+        let mut entries =
+            archive.entries_with(range, crate::EntriesOptions::default().chunk(chunk));
+        while let Some(entry) = entries.next().await.transpose()? {
+            end = end.max(entry.end);
+        }
+        Ok(end)
+    }
+
     /// The client of the log's archive, if it was given one.
     pub(crate) async fn archive(&self) -> Result<Option<Self>, Error> {
         let Some(source) = &self.shared.archive else { return Ok(None) };

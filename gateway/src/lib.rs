@@ -10,6 +10,7 @@ pub mod cleaner;
 mod error;
 mod members;
 pub mod metrics;
+pub mod needs;
 mod port;
 mod progress;
 pub mod rows;

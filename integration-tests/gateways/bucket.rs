@@ -1,13 +1,17 @@
 //! As much of S3 as an archive uses, on a simulated machine.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
+use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt as _;
 use http_body_util::{BodyExt as _, Full};
+use hyper::body::Incoming;
 use hyper::http::request::Parts;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
@@ -15,8 +19,13 @@ use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use loglog_platform::Listener;
 use loglog_sim::{Machine, World};
+use rand::Rng as _;
+use rand::rngs::StdRng;
+use tokio::task::spawn_local;
+use tokio::time::sleep;
 
 pub(crate) const URL: &str = "s3://bucket/log";
+pub(crate) const RESTORED_URL: &str = "s3://bucket/restored";
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 9);
 /// The environment of the daemons.
 pub(crate) const VARIABLES: [(&str, &str); 5] = [
@@ -32,14 +41,34 @@ const PAGE_KEYS: usize = 200;
 type Answer = Response<Full<Bytes>>;
 
 /// Its objects outlive its server.
+#[derive(Clone)]
 pub(crate) struct Bucket {
     pub(crate) machine: Machine,
-    objects: Rc<RefCell<BTreeMap<String, Bytes>>>,
+    pub(crate) objects: Rc<RefCell<BTreeMap<String, Bytes>>>,
+    pub(crate) mood: Rc<Cell<Mood>>,
+    chance: Rc<RefCell<StdRng>>,
+}
+
+/// How it treats one request in four.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) enum Mood {
+    #[default]
+    Well,
+    /// It carries them out late, also if their sender has gone by then, or it answers late.
+    Slow,
+    /// It carries them out, and closes the connection.
+    Mute,
 }
 
 impl Bucket {
     pub(crate) fn new(world: &World) -> Self {
-        Self { machine: world.machine(ADDRESS.into()), objects: Rc::default() }
+        let (machine, chance) = (world.machine(ADDRESS.into()), world.chance("bucket"));
+        Self {
+            machine,
+            objects: Rc::default(),
+            mood: Rc::default(),
+            chance: Rc::new(chance.into()),
+        }
     }
 
     pub(crate) fn bytes(&self) -> usize {
@@ -47,22 +76,39 @@ impl Bucket {
     }
 
     pub(crate) fn start(&self) {
-        let objects = Rc::clone(&self.objects);
+        let bucket = self.clone();
         drop(self.machine.run(async move {
             let listener = Listener::bind(SocketAddr::new(ADDRESS.into(), 9000), 128).unwrap();
             let acceptor = listener.accept().unwrap();
             while let Ok(socket) = acceptor.next().await {
-                let objects = Rc::clone(&objects);
-                tokio::task::spawn_local(async move {
-                    let service = service_fn(|request: Request<hyper::body::Incoming>| async {
-                        let (head, body) = request.into_parts();
-                        let body = body.collect().await?.to_bytes();
-                        hyper::Result::Ok(answer(&mut objects.borrow_mut(), &head, body))
-                    });
+                let bucket = bucket.clone();
+                spawn_local(async move {
+                    let service = service_fn(|request| bucket.serve(request));
                     http1::Builder::new().serve_connection(TokioIo::new(socket), service).await
                 });
             }
         }));
+    }
+
+    async fn serve(&self, request: Request<Incoming>) -> io::Result<Answer> {
+        let (head, body) = request.into_parts();
+        let body = body.collect().await.map_err(io::Error::other)?.to_bytes();
+        let objects = Rc::clone(&self.objects);
+        let carry_out = move || answer(&mut objects.borrow_mut(), &head, body);
+        let draw = |end: u64| self.chance.borrow_mut().random_range(0..end);
+        match self.mood.get() {
+            Mood::Slow if draw(4) == 0 => {
+                let [before, after] = [draw(3000), draw(500)].map(Duration::from_millis);
+                let answer = spawn_local(sleep(before).map(|()| carry_out())).await?;
+                sleep(after).await;
+                Ok(answer)
+            }
+            Mood::Mute if draw(4) == 0 => {
+                carry_out();
+                Err(io::ErrorKind::ConnectionReset.into())
+            }
+            _ => Ok(carry_out()),
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Three daemons, with the parts that `loglogd` makes from its settings.
+//! Up to three daemons, with the parts that `loglogd` makes from its settings.
 //!
 //! A node's files lie on its simulated disk. The gateways' stores are real files, in the process's
 //! own folder.
@@ -17,6 +17,8 @@ use crate::bucket;
 use crate::shape::{FREE_MIN, SEGMENT, Shape, UNIT};
 
 pub(crate) const COUNT: u32 = 3;
+/// The machine on which a restored log runs.
+pub(crate) const RESTORED: u32 = 4;
 pub(crate) const KAFKA_PORT: u16 = 9092;
 pub(crate) const HTTP_PORT: u16 = 4437;
 /// How long a fault lasts. A gateway counts as gone after 6 s.
@@ -28,7 +30,7 @@ pub(crate) fn address(id: u32, port: u16) -> String {
 
 /// They do not run yet.
 pub(crate) fn cluster(world: &World, shape: &Shape) -> Cluster {
-    let nodes = (1..=COUNT).map(|id| daemon(world, shape, id)).collect();
+    let nodes = (1..=shape.daemons).map(|id| daemon(world, shape, id)).collect();
     Cluster::new(world, nodes, world.chance("faults"), LASTS)
 }
 
@@ -41,20 +43,37 @@ fn daemon(world: &World, shape: &Shape, id: u32) -> SimulatedNode {
         format!("debug.cleaner_unit={}", shape.scale * UNIT),
     ];
     if shape.has_archive {
-        set.extend([format!("archive.url={}", bucket::URL), "archive.serve=true".to_owned()]);
+        let url = if id == RESTORED { bucket::RESTORED_URL } else { bucket::URL };
+        set.extend([format!("archive.url={url}"), "archive.serve=true".to_owned()]);
         set.push("archive.every=1s".to_owned());
+    }
+    if let Some(window) = shape.window {
+        set.push(format!("archive.keep={}s", window.as_secs()));
+        set.extend(["archive.read_back=16s", "streams.local_age=2s"].map(String::from));
     }
     let sources = Sources { file: None, environment: Some(Default::default()), set };
     let mut effective = sources.load().unwrap();
-    SimulatedNode::new(world, id, COUNT, |options| {
+    SimulatedNode::new(world, id, shape.daemons, |options| {
         options.settings.segment.bytes_max = Length::new(shape.scale * SEGMENT);
         options.settings.data.free_min = Length::new(FREE_MIN);
         options.settings.keep.bytes_max = shape.keep.map(Length::new);
         options.settings.network.threads = 1;
+        if id == RESTORED {
+            (options.settings.cluster, options.settings.node) = Default::default();
+        }
         effective.config.settings = options.settings.clone();
         effective.config.settings.data.dir = folder(id as usize - 1);
         options.parts = loglog_cli::parts::of(&effective).unwrap();
     })
+}
+
+/// The only daemon of a restored log, which does not run yet, and the folder of its parts.
+pub(crate) fn restored(world: &World, shape: &Shape) -> (SimulatedNode, PathBuf) {
+    let folder = folder(RESTORED as usize - 1);
+    fs::create_dir_all(&folder).unwrap();
+    // As `loglog restore --config` leaves it, so that the old archive's cursor is released.
+    fs::write(folder.join("restored"), "").unwrap();
+    (daemon(world, shape, RESTORED), folder)
 }
 
 fn folder(at: usize) -> PathBuf {

@@ -130,8 +130,8 @@ impl Weather {
     }
 
     async fn strike(&mut self, scene: &mut Scene) -> Checked {
-        let chance = &mut scene.cluster.chance;
-        let (fault, at) = (*FAULTS.choose(chance).unwrap(), chance.random_range(0..DAEMONS));
+        let (chance, count) = (&mut scene.cluster.chance, scene.cluster.nodes.len());
+        let (fault, at) = (*FAULTS.choose(chance).unwrap(), chance.random_range(0..count));
         let ends = Instant::now() + Duration::from_millis(chance.random_range(500..15_000));
         scene.tell(&format!("fault: {fault:?}, daemon {}", at + 1));
         self.strokes += 1;
@@ -152,7 +152,7 @@ impl Weather {
                 }
             }
             Fault::AllStoresLost => {
-                for at in 0..DAEMONS {
+                for at in 0..count {
                     cluster.nodes[at].kill().await;
                     Stores::default().put_back(at);
                     cluster.undo_after(RESTART, Undo::Off(at));

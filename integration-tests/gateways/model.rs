@@ -123,6 +123,8 @@ pub(crate) enum Fate {
 
 #[derive(Debug, Default)]
 pub(crate) struct Model {
+    /// How many there are.
+    pub(crate) daemons: u32,
     /// By their numbers: the attempts at a transaction, and the impatient producer's records.
     pub(crate) transactions: RefCell<Vec<Fate>>,
     pub(crate) single_records: RefCell<Vec<Fate>>,

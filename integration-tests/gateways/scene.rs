@@ -47,12 +47,12 @@ impl Scene {
             cluster: daemons::cluster(&world, &shape),
             bucket: Bucket::new(&world),
             log: Client::builder()
-                .endpoints(endpoints(1..=daemons::COUNT))
+                .endpoints(endpoints(1..=shape.daemons))
                 .connect_lazily()
                 .unwrap(),
             world,
             shape,
-            model: Rc::default(),
+            model: Rc::new(Model { daemons: shape.daemons, ..Model::default() }),
             clients: Vec::new(),
             started: 0,
         };
@@ -172,8 +172,8 @@ impl Scene {
     }
 
     /// The first thing that a gateway or the leader's status has to report.
-    async fn trouble(&self) -> Option<String> {
-        for id in 1..=daemons::COUNT {
+    pub(crate) async fn trouble(&self) -> Option<String> {
+        for id in 1..=self.shape.daemons {
             for port in [KAFKA_PORT, HTTP_PORT] {
                 let said = http::health(id, port).await;
                 if said != "ready" {

@@ -1,8 +1,12 @@
 //! The sizes of one run. They are counted in the cleaner's units, so that their proportions are
 //! those of a real cluster, in which a unit has 256 MiB.
 
+use std::time::Duration;
+
 use rand::Rng;
 use rand::rngs::StdRng;
+
+use crate::daemons;
 
 pub(crate) const UNIT: u64 = 64 << 10;
 pub(crate) const SEGMENT: u64 = UNIT / 4;
@@ -15,6 +19,8 @@ const BESIDE_COLD: u64 = 48;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shape {
+    /// Their ids begin with 1.
+    pub(crate) daemons: u32,
     /// The cleaner's unit, and the nodes' segments, are so many times [`UNIT`] and [`SEGMENT`].
     pub(crate) scale: u64,
     /// The endless topic and the endless stream have so many bytes before the first fault.
@@ -25,13 +31,24 @@ pub(crate) struct Shape {
     pub(crate) has_archive: bool,
     /// The nodes' `keep.bytes_max`.
     pub(crate) keep: Option<u64>,
+    /// The daemons' `archive.keep`. With it, streams are tiered too, and objects are read back.
+    pub(crate) window: Option<Duration>,
 }
 
 impl Shape {
     /// For a story that writes its own data, on disks of so many units.
     pub(crate) fn empty(disks: [u64; 3]) -> Self {
         let disks = disks.map(|units| units * UNIT);
-        Self { scale: 1, cold_topic: 0, cold_stream: 0, disks, has_archive: false, keep: None }
+        Self {
+            daemons: daemons::COUNT,
+            scale: 1,
+            cold_topic: 0,
+            cold_stream: 0,
+            disks,
+            has_archive: false,
+            keep: None,
+            window: None,
+        }
     }
 
     pub(crate) fn draw(chance: &mut StdRng) -> Self {
@@ -43,12 +60,14 @@ impl Shape {
         let needed = cold_topic + cold_stream + BESIDE_COLD;
         let least = if chance.random() { needed * 5 / 4 } else { needed * 6 };
         Self {
+            daemons: daemons::COUNT,
             scale: 1,
             cold_topic: cold_topic * UNIT,
             cold_stream: cold_stream * UNIT,
             disks: [least, least + least / 10, 2 * least].map(|units| units * UNIT),
             has_archive: chance.random_ratio(1, 3),
             keep: None,
+            window: None,
         }
     }
 }

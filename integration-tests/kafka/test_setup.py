@@ -206,7 +206,8 @@ class Manual(Hosts):
                 self.shell(line)
             if line.startswith("loglog setup"):
                 for file in self.folder.glob("*/10.*/loglogd.toml"):
-                    file.write_text(file.read_text().removesuffix(KEEP) + KEEP)
+                    if "--like" not in line:
+                        file.write_text(file.read_text().removesuffix(KEEP) + KEEP)
 
     def kcat(self, address, flags, **more):
         files = {"ca": "ca.crt", "certificate": "tls.crt", "key": "tls.key"}
@@ -272,7 +273,11 @@ class Manual(Hosts):
 
         self.install(*ADDRESSES)
         self.exports.clear()
+        for access in self.folder.glob("cluster/10.*/access.toml"):
+            access.write_text(access.read_text() + '[mail]\nmay = ["read"]\n')
+        self.shell("loglog certs client mail --dir cluster/certs")
         self.follow("## Restore", 8)
+        self.shell("loglog end --endpoints 10.0.0.2 --tls cluster/certs/mail")
         self.assert_serves_all(ADDRESSES)
         self.wait_for_archive("s3://backups/orders-2", entries)
         # By now [keep] may have trimmed all of them from the nodes.

@@ -1,16 +1,17 @@
-"""Topics whose older records lie in the archive alone, and their restore."""
+"""Topics whose older records lie in the archive alone, their restore, and the archive's expiry."""
 
 import json
 import shutil
 import signal
 import tempfile
+import time
 import tomllib
 import unittest
 from pathlib import Path
 
-from case import Case, send
-from cluster import PROGRAMS, ROOT, Daemons, until
-from test_space import await_status, await_well, node_metric
+from case import Case, run, send
+from cluster import PROGRAMS, ROOT, Daemons, ask_http, until
+from test_space import ask, await_status, await_well, node_metric
 
 MIB = 1 << 20
 RELEASE = ROOT / "target/releases/7024e5a0"
@@ -21,7 +22,7 @@ def value(number, size):
     return f"{number:08}".ljust(size, "v")
 
 
-class Tier(Case):
+class Archived(Case):
     def begin(self, *settings, programs=PROGRAMS):
         own = ["archive.url={folder}/old", "archive.every=200 ms", "debug.cleaner_unit=1048576"]
         cluster = Daemons(settings=[*own, *settings])
@@ -29,13 +30,16 @@ class Tier(Case):
         self.start(cluster)
         self.old, self.new = self.cluster.folder / "old", self.cluster.folder / "new"
 
-    def fill(self, count, size):
-        """Ends once the nodes have given up the first half of the topic `clicks`."""
+    def write(self, count, size):
         self.user.create("clicks", **TIERED)
         self.values = {it: value(it, size) for it in range(count)}
         producer = self.user.producer(batch_num_messages=1)
         for first in range(0, count, 20):
             send(producer, "clicks", [self.values[it] for it in range(first, first + 20)])
+
+    def fill(self, count, size):
+        """Ends once the nodes have given up the first half of the topic `clicks`."""
+        self.write(count, size)
         until("the tier", lambda: self.described()["archived_bytes"] > count * size / 2, pause=0.3)
 
     def described(self):
@@ -63,6 +67,8 @@ class Tier(Case):
     def assert_all_records(self):
         self.assertTrue(self.user.read("clicks") == self.values, "records differ")
 
+
+class Tier(Archived):
     def test_records_leave_without_keep_and_a_whole_restore_needs_no_archive(self):
         self.begin("segment.bytes_max=256 KiB", "archive.serve=true")
         self.user.create("ledger", retention_ms=-1, local_retention_bytes=0)
@@ -94,10 +100,12 @@ class Tier(Case):
         self.assertEqual(restored["origin"]["to"], restored["start"])
         self.node.command += [f"--set=archive.url={self.new}", "--set=archive.serve=true"]
         # It is put back only once the copies have reached it.
-        first = min(self.old.glob("*.seg"))
+        oldest = restored["origin"]["from"]
+        first = self.old / f"{oldest:016x}.seg"
         aside = first.rename(self.cluster.folder / first.name)
         self.restart()
-        await_status(self.cluster, f"still needs segments of {self.old}", "lacks the offsets 0 to")
+        lack = f"lacks the offsets {oldest} to"
+        await_status(self.cluster, f"still needs segments of {self.old}", lack)
         self.assertFalse(self.check(self.new)["whole"])
         # While a folder has its name, it cannot be copied, and is served from the old archive.
         (self.new / first.name / "in the way").mkdir(parents=True)
@@ -110,7 +118,7 @@ class Tier(Case):
         until("the copies", lambda: not (self.new / "origin.json").exists(), seconds=120)
         shutil.rmtree(self.old)
         await_well(self.cluster)
-        self.assertEqual(self.check(self.new)["start"], 0)
+        self.assertEqual(self.check(self.new)["start"], oldest)
         self.assert_all_records()
 
     @unittest.skipUnless(RELEASE.exists(), "needs `releases/build 7024e5a0`")
@@ -142,12 +150,22 @@ class Tier(Case):
     def test_setup_turns_the_tier_on(self):
         self.begin()
         folder = Path(self.enterContext(tempfile.TemporaryDirectory())) / "cluster"
-        flags = ["--kafka", "--archive", self.new, "--tier", "2h", "--restore", self.old]
+        flags = [
+            "--kafka",
+            "--streams",
+            "--archive",
+            self.new,
+            "--tier",
+            "2h",
+            "--restore",
+            self.old,
+        ]
         until("the archiver", lambda: list(self.old.glob("*.part")))
         told = self.cluster.loglog("setup", "127.0.0.1", "--dir", folder, *flags).stdout
         self.assertIn("install --restore --from hold", told)
         made = tomllib.loads((folder / "127.0.0.1/loglogd.toml").read_text())
-        self.assertEqual(made["archive"], {"url": str(self.new), "serve": True})
+        self.assertEqual(made["archive"], {"url": str(self.new), "serve": True, "keep": "7 d"})
+        self.assertEqual(made["streams"]["local_age"], "2 h")
         self.cluster.loglog("topics", "create", "clicks", *made["kafka"]["topic_defaults"])
         wanted = {"remote.storage.enable": "true", "local.retention.ms": "7200000"}
         self.assertEqual(self.described()["settings"], wanted)
@@ -158,12 +176,13 @@ class Tier(Case):
         self.fill(400, 20_000)
         self.node.stop(signal.SIGTERM)
         self.assertTrue(self.check(self.old)["whole"])
-        first, second = sorted(self.old.glob("*.seg"))[:2]
-        first.unlink()
+        # The first ones have the records before they were packed.
+        segments = sorted(self.old.glob("*.seg"))
+        for lost in segments[: len(segments) // 2]:
+            lost.unlink()
         found = self.check(self.old)
         self.assertTrue(found["sound"] and not found["whole"])
-        missing = [(it["needed_by"], it["to"]) for it in found["missing"]]
-        self.assertEqual(missing, [("topic 'clicks'", int(second.stem, 16))])
+        self.assertEqual([it["needed_by"] for it in found["missing"]], ["topic 'clicks'"])
         done = self.cluster.loglog("restore", self.old, self.cluster.folder / "trial")
         self.assertIn("NOT WHOLE", done.stdout)
         self.assertIn("topic 'clicks' needs the offsets", done.stderr)
@@ -180,3 +199,104 @@ class Tier(Case):
         min(self.old.glob("*.seg")).unlink()
         await_status(self.cluster, "a restore would not be whole", '/checkpoint" needs')
         self.assertFalse(self.check(self.old)["whole"], "though the holds were stated there")
+
+
+class Expiry(Archived):
+    def turn_over(self, what, is_done):
+        """Writes to a busy topic until `is_done`."""
+
+        def step():
+            self.user.write("busy", [value(0, 100_000)] * 10, batch_num_messages=1)
+            return is_done()
+
+        until(what, step, 120, pause=0.1)
+
+    def earliest_end(self):
+        names = [it.name for it in self.old.iterdir() if it.suffix in (".thin", ".gone")]
+        return max((int(it.split("-")[1], 16) for it in names), default=0)
+
+    def end(self):
+        return int(self.cluster.loglog("end").stdout)
+
+    def begin_expiry(self, *more):
+        self.begin("segment.bytes_max=256 KiB", "archive.serve=true", "archive.keep=2s", *more)
+        self.user.create("busy", retention_bytes=1)
+
+    def test_the_archive_shrinks_to_the_live_data_and_restores_topics_and_streams(self):
+        self.begin_expiry("streams.local_age=1s")
+        web = self.cluster.http_gateways[0]
+        ask(web, "PUT", "files", "x" * 50_000)
+        self.write(200, 20_000)
+        self.user.create("gone", **TIERED)
+        self.user.write("gone", [value(it, 20_000) for it in range(200)], batch_num_messages=1)
+        self.cluster.loglog("topics", "delete", "gone", "--yes")
+        end = self.end()
+        self.turn_over("expiry", lambda: self.check(self.old)["start"] > end + 20 * MIB)
+        self.cluster.loglog("topics", "undelete", "gone")
+        self.assertEqual(len(self.user.read("gone")), 200)
+        await_well(self.cluster)
+        self.assertIn("a restore reaches up to", self.cluster.loglog("status").stdout)
+        self.node.stop(signal.SIGTERM)
+        found = self.check(self.old)
+        self.assertTrue(found["whole"], found)
+        self.assertLess(found["stored_bytes"] - (found["end"] - found["start"]), 1.5 * 8_100_000)
+        too_early = ["restore", self.old, self.cluster.folder / "trial", "--end", end]
+        self.assertIn("has expired", self.cluster.loglog(*too_early, check=False).stderr)
+        if RELEASE.exists():
+            done = run(RELEASE / "loglog", "archive", "check", self.old, check=False)
+            self.assertIn("update LogLog", done.stderr)
+
+        self.start_node()
+        self.restore()
+        self.node.command += [f"--set=archive.url={self.new}", "--set=archive.serve=true"]
+        self.restart()
+        await_well(self.cluster)
+        shutil.rmtree(self.old)
+        self.assert_all_records()
+        self.assertEqual(ask_http(web.address, "/v1/stream/files"), (200, "x" * 50_000))
+        self.assertTrue(self.check(self.new)["whole"])
+
+    def test_users_entries_outlive_the_window_and_their_reader_skips_what_has_expired(self):
+        self.begin_expiry("keep.bytes_max=2 MiB")
+        for word in "one", "two":
+            self.cluster.loglog("append", "-m", word)
+            end = self.end()
+            self.turn_over("expiry", lambda end=end: self.check(self.old)["start"] > end + MIB)
+        self.assertEqual(
+            run(PROGRAMS / "loglog", "read", "--endpoints", self.old).stdout, "one\ntwo\n"
+        )
+
+        self.node.stop(signal.SIGTERM)
+        self.node.command.append("--set=archive.expire_entries=true")
+        self.restart_as_before()
+        self.cluster.loglog("append", "-m", "three")
+        self.turn_over(
+            "expiry", lambda: min(int(it.stem, 16) for it in self.old.glob("*.seg")) > end
+        )
+        read = run(PROGRAMS / "loglog", "read", "--endpoints", self.old).stdout
+        self.assertIn(read, ["three\n", ""])
+
+    def restart_as_before(self):
+        self.start_node()
+        self.gateway.ready()
+
+    def test_nothing_expires_that_keep_never_before_protects(self):
+        self.begin_expiry("keep.never_before=12s")
+        began = time.monotonic()
+        self.turn_over("expiry", self.earliest_end)
+        # The nodes trim after 12 s, and a restore must then reach as far back.
+        self.assertGreater(time.monotonic() - began, 20)
+
+    def test_status_tells_of_a_rotten_object_also_after_a_restart(self):
+        self.begin("segment.bytes_max=256 KiB", "archive.read_back=2s")
+        self.user.write("clicks", [value(it, 100_000) for it in range(10)], batch_num_messages=1)
+        first = until("the archiver", lambda: min(self.old.glob("*.seg"), default=None))
+        sound = first.read_bytes()
+        first.write_bytes(sound[:-1] + bytes([sound[-1] ^ 1]))
+        await_status(self.cluster, "a restore would not be whole", first.name)
+        self.node.stop(signal.SIGTERM)
+        self.node.command.append("--set=archive.read_back=30d")
+        self.restart_as_before()
+        await_status(self.cluster, first.name)
+        first.write_bytes(sound)
+        await_well(self.cluster)

@@ -55,7 +55,7 @@ mod tests;
 mod v1;
 
 pub use error::GatewayError;
-pub use needs::{TopicNeeds, needs_of_topics};
+pub use needs::needs_of_topics;
 pub use options::{Listener, Options};
 pub use server::Server;
 pub use state::address::Address;

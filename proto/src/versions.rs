@@ -24,7 +24,7 @@ pub const PROTOCOL: Versions = Versions { oldest: 1, newest: 1 };
 /// | 2 | [time marks](crate::marks), names of writers and places, terms of trimmed batches |
 /// | 3 | [seals](crate::seal) |
 /// | 4 | [holds](crate::holds), [service entries](crate::service), [late seals](crate::seal), version 2 of the gateways' commands |
-/// | 5 | version 3 of the gateways' commands, cursors of readers of service entries, reserves and moved bytes of holds |
+/// | 5 | version 3 of the gateways' commands, cursors of readers of service entries, reserves and moved bytes of holds, expiry and origins in archives |
 pub const LEVELS: Versions = Versions { oldest: 1, newest: GATEWAYS_3 };
 
 /// The level from which on leaders write times and names into the log.
@@ -44,6 +44,10 @@ pub const CURSORS_OF_ALL: u32 = 5;
 
 /// The level from which on the log remembers the reserve and the moved bytes of a hold.
 pub const CLAIMS: u32 = 5;
+
+/// The level of an archive that has an origin, or lets bytes expire. A program that knows neither
+/// would take the records in them for lost, so it must refuse that archive.
+pub const GAPS_IN_ARCHIVES: u32 = 5;
 
 /// The level from which on leaders also seal behind the cluster's own entries.
 pub const LATE_SEALS: u32 = 4;

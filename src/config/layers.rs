@@ -175,7 +175,11 @@ impl Effective {
                 // Every node fills a folder, which may be its own.
                 "archive.url" if is_folder => "a folder".to_owned(),
                 "archive.url" => archive.url.trim_end_matches('/').to_owned(),
-                "archive.every" | "archive.serve" if !archive.url.is_empty() => value,
+                "archive.every" | "archive.serve" | "archive.keep" | "archive.expire_entries"
+                    if !archive.url.is_empty() =>
+                {
+                    value
+                }
                 "kafka.partitions" | "kafka.auto_create" if kafka.listen.is_some() => value,
                 "kafka.topic_defaults" if kafka.listen.is_some() => {
                     let each = kafka.topic_defaults.iter().filter_map(|it| it.split_once('='));

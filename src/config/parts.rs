@@ -6,8 +6,14 @@ use std::time::Duration;
 
 use loglog_actors::HostPattern;
 use loglog_actors::settings::NodeSettings;
-use loglog_actors::settings::written::{MaybeAddress, MaybeListen, Span, Whole, Written as _};
+use loglog_actors::settings::written::{
+    Maybe, MaybeAddress, MaybeListen, Span, Whole, Written as _,
+};
 use serde::{Deserialize, Serialize};
+
+/// The bounds of an age, in microseconds.
+const SECOND: u64 = 1_000_000;
+const CENTURY: u64 = 36_600 * 86_400 * SECOND;
 
 /// A day, in microseconds.
 const EVERY_MAX: u64 = 86_400_000_000;
@@ -77,6 +83,9 @@ pub struct StreamsConfig {
     pub listen: Option<SocketAddr>,
     pub allow_origins: Vec<String>,
     pub no_streams_trimmed: bool,
+    /// `None`: all streams stay on the nodes.
+    #[serde(with = "Maybe::<Span<SECOND, CENTURY>>")]
+    pub local_age: Option<Duration>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,6 +98,14 @@ pub struct ArchiveConfig {
     pub every: Duration,
     /// Whether the gateways read from it what the nodes have trimmed.
     pub serve: bool,
+    /// How far back a restore must be able to go. `None`: nothing is deleted.
+    #[serde(with = "Maybe::<Span<SECOND, CENTURY>>")]
+    pub keep: Option<Duration>,
+    /// Whether users' entries and the history of services expire, too.
+    pub expire_entries: bool,
+    /// Each object is read back once in this time. `None`: never.
+    #[serde(with = "Maybe::<Span<SECOND, CENTURY>>")]
+    pub read_back: Option<Duration>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -116,7 +133,14 @@ impl Default for KafkaConfig {
 
 impl Default for ArchiveConfig {
     fn default() -> Self {
-        Self { url: String::new(), every: Duration::from_secs(5), serve: false }
+        Self {
+            url: String::new(),
+            every: Duration::from_secs(5),
+            serve: false,
+            keep: None,
+            expire_entries: false,
+            read_back: Some(Duration::from_secs(30 * 86_400)),
+        }
     }
 }
 
@@ -205,6 +229,15 @@ impl PartsConfig {
         }
         if self.archive.serve && self.archive.url.is_empty() {
             return Err(("archive.serve", "set 'archive.url', too".to_owned()));
+        }
+        if self.streams.local_age.is_some() && !self.archive.serve {
+            return Err(("streams.local_age", "set 'archive.serve', too".to_owned()));
+        }
+        if self.archive.keep.is_some() && self.archive.url.is_empty() {
+            return Err(("archive.keep", "set 'archive.url', too".to_owned()));
+        }
+        if self.archive.expire_entries && self.archive.keep.is_none() {
+            return Err(("archive.expire_entries", "set 'archive.keep', too".to_owned()));
         }
         let is_folder = match self.archive.url.split_once("://") {
             None | Some(("file", _)) => true,

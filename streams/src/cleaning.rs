@@ -8,7 +8,7 @@ use loglog_gateway::blocks::Sequences;
 use loglog_gateway::cleaner::{Cleaner, LocalLimits, Report, Setback, Tenant};
 
 use crate::gateway::Gateway;
-use crate::{checkpoint, v1};
+use crate::{checkpoint, tier, v1};
 
 impl Tenant for Gateway {
     type Jobs = ();
@@ -22,7 +22,7 @@ impl Tenant for Gateway {
     }
 
     fn archivable(&self) -> BTreeMap<u64, LocalLimits> {
-        BTreeMap::new()
+        tier::limits(self)
     }
 
     /// Everybody may read health, so it names the stream only if everybody may read that, too.

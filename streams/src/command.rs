@@ -15,6 +15,8 @@ const MAGIC_3: &[u8] = &streams_magic(3);
 pub(crate) const SUBJECT_BYTES_MAX: usize = 8 << 10;
 /// The most versions in a condition.
 pub(crate) const EXPECTED_MAX: usize = 16;
+/// The most streams that one command purges, so that appends wait little for it.
+pub(crate) const PURGED_MAX: usize = 256;
 /// The most data in one entry, since a reader holds that much.
 pub(crate) const DATA_BYTES_MAX: usize = 2 << 20;
 /// The longest path or header value. Each later command for a stream copies these.
@@ -74,7 +76,14 @@ pub(crate) enum Action {
     Touch,
     /// Only tells the time, and drops the request's pieces.
     Tick,
+    /// From version 4 on: brings a deleted stream back, at the command's path.
+    Undelete(TrashKey),
+    /// From version 4 on: removes deleted streams for good.
+    Purge(Vec<TrashKey>),
 }
+
+/// Until when a deleted stream is kept, in milliseconds since 1970, and its id.
+pub(crate) type TrashKey = (u64, u64);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Expected {
@@ -138,6 +147,11 @@ impl Command {
         self.author.as_ref().map(|it| &it.subject)
     }
 
+    /// Whether gateways skip it before version 4.
+    pub(crate) const fn needs_version_4(&self) -> bool {
+        self.author.is_some() || matches!(self.action, Action::Undelete(_) | Action::Purge(_))
+    }
+
     pub(crate) fn names_sender(&self) -> bool {
         self.author.as_ref().is_some_and(|it| it.names_sender)
     }
@@ -148,9 +162,11 @@ impl Command {
             // It searches an append for the position.
             Action::Create(Create { fork: Some(Fork { further: 1.., .. }), .. }) => 2 << 20,
             // It reads or deletes a row for each ancestor.
-            Action::Create(Create { fork: Some(_), .. }) | Action::Delete => 64 << 10,
+            Action::Create(Create { fork: Some(_), .. }) | Action::Delete | Action::Undelete(_) => {
+                64 << 10
+            }
             // It deletes hundreds of expired streams.
-            Action::Tick => 512 << 10,
+            Action::Tick | Action::Purge(_) => 512 << 10,
             Action::Piece => return 0,
             _ => 0,
         };
@@ -189,6 +205,7 @@ impl Command {
         };
         let fits = command.texts().all(|text| text.len() <= TEXT_BYTES_MAX)
             && command.expected.as_ref().is_none_or(|it| it.len() <= EXPECTED_MAX)
+            && !matches!(&command.action, Action::Purge(keys) if keys.len() > PURGED_MAX)
             && command.subject().is_none_or(|it| it.key().len() <= SUBJECT_BYTES_MAX);
         (fits && rest.len() <= DATA_BYTES_MAX).then_some((command, rest))
     }
@@ -201,7 +218,7 @@ impl Command {
             Action::Append(Append { content_type, order, producer, .. }) => {
                 [Some(content_type), order.as_ref(), producer.as_ref().map(|it| &it.id)]
             }
-            Action::Delete | Action::Piece | Action::Touch | Action::Tick => [None; 3],
+            _ => [None; 3],
         };
         of_action.into_iter().flatten().chain([&self.path])
     }

@@ -17,6 +17,7 @@ use crate::list::{self, describe};
 use crate::paths::{self, ROOT};
 use crate::reply::Failure;
 use crate::rules::{Rejection, Stream};
+use crate::trash;
 
 /// Without a position, a page has the last messages within so many bytes.
 const TAIL_BYTES: u64 = 32 << 10;
@@ -45,12 +46,15 @@ pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Qu
             let (stream, lost) =
                 (find(&gateway, question, Right::Describe)?, gateway.lost_stream());
             let permissions = &question.caller.permissions;
-            gateway
-                .store
-                .read(|it| describe(it, &stream, permissions, lost))
-                .map_err(Failure::from)?
+            let described = gateway.store.read(|it| describe(it, &stream, permissions, lost));
+            let mut described = described.map_err(Failure::from)?;
+            described["is_kept_if_deleted"] = gateway.store.has_subjects().into();
+            described
         }
         "/messages" => messages(&gateway, question).await?,
+        "/streams/deleted" => trash::list(&gateway, question).await?,
+        "/streams/undelete" if question.is_change => trash::undelete(&gateway, question).await?,
+        "/streams/purge" if question.is_change => trash::purge(&gateway, question).await?,
         _ => return Err(Refused::not_found("there are /streams, /stream and /messages")),
     };
     Ok(format!("{found}\n"))

@@ -38,7 +38,7 @@ pub(crate) fn describe(
 }
 
 /// The bytes of deleted streams that stay for this fork, and perhaps for others.
-fn held_bytes(view: &View, fork: &Stream) -> Result<u64, StoreError> {
+pub(crate) fn held_bytes(view: &View, fork: &Stream) -> Result<u64, StoreError> {
     let (mut parent, mut bytes) = (fork.parent, 0);
     while let Some(id) = parent
         && let Some(deleted) = view.stream(id)?.filter(|it| it.is_deleted)

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Parser;
 use loglog_gateway::topics::TopicLink;
@@ -61,6 +62,11 @@ pub struct Options {
     /// without it. If it had streams, the gateways will lack them
     #[arg(long)]
     pub no_streams_trimmed: bool,
+
+    /// From this age on, such as 1d, the data of streams may lie in the archive alone. Name that
+    /// archive in --endpoints
+    #[arg(long, value_name = "AGE", value_parser = humantime::parse_duration)]
+    pub local_age: Option<Duration>,
 
     /// Threads for clients' sockets and TLS, as a node's network.threads. 0 follows the cores
     #[arg(long, value_name = "NUMBER", default_value_t = 0)]

@@ -117,7 +117,7 @@ async fn find(gateway: &Arc<Gateway>, path: &str, permit: &Permit) -> Result<Str
 }
 
 fn alive(found: Option<Stream>) -> Result<Stream, Rejection> {
-    let stream = found.ok_or(Rejection::Missing)?;
+    let stream = found.filter(|it| !it.is_gone()).ok_or(Rejection::Missing)?;
     if stream.is_deleted { Err(Rejection::Deleted) } else { Ok(stream) }
 }
 

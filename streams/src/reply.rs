@@ -162,7 +162,7 @@ impl Failure {
 impl From<Rejection> for Failure {
     fn from(refusal: Rejection) -> Self {
         let status = match refusal {
-            Rejection::Missing => StatusCode::NOT_FOUND,
+            Rejection::Missing | Rejection::Purged => StatusCode::NOT_FOUND,
             Rejection::Deleted | Rejection::Recreated => StatusCode::GONE,
             Rejection::Fenced { .. } => StatusCode::FORBIDDEN,
             Rejection::EpochStart | Rejection::Position | Rejection::TooDeep => {
@@ -171,6 +171,7 @@ impl From<Rejection> for Failure {
             Rejection::OtherVersion { .. } => StatusCode::PRECONDITION_FAILED,
             Rejection::PiecesLost => StatusCode::REQUEST_TIMEOUT,
             Rejection::HasForks
+            | Rejection::Taken
             | Rejection::OtherConfig
             | Rejection::OtherSenders
             | Rejection::OtherType(_)

@@ -28,7 +28,7 @@ use crate::gateway::Gateway;
 use crate::memory::{Memory, left_of};
 use crate::metrics::Metrics;
 use crate::reply::{Failure, Reply};
-use crate::{console, headers, list, paths, read, topics, version, write};
+use crate::{console, headers, list, paths, read, topics, trash, version, write};
 
 /// How long a health check waits for the log.
 const READY_WAIT: Duration = Duration::from_secs(2);
@@ -196,8 +196,11 @@ impl Routes {
             memory.admit(permit.user(), left).map(|()| permit)
         };
         let permit = |right| known()?.for_stream(right, path);
-        let question =
-            || known()?.caller().map(|it| Question::new(it, false, path, head.uri.query()));
+        let question = || {
+            known()?
+                .caller()
+                .map(|it| Question::new(it, head.method == "POST", path, head.uri.query()))
+        };
         let ok = Reply::new(StatusCode::OK);
         match (head.method.as_str(), path) {
             ("OPTIONS", _) => Ok(Reply::new(StatusCode::NO_CONTENT)
@@ -232,12 +235,14 @@ impl Routes {
                         "the streams lie in the stores alone: /health/ready says why",
                     ));
                 }
+                trash::purge_all(&gateway).await?;
                 let hold = gateway.progress.unless_ended(gateway.cleaner.wish(true)).await;
                 let hold = hold.map_err(Failure::unavailable)?.map_err(Failure::unavailable)?;
                 let answer = format!("{}\n", serde_json::json!({ "offset": hold }));
                 Ok(ok.with("content-type", "application/json").body(answer))
             }
-            ("GET", "/stream" | "/messages") => {
+            ("GET", "/stream" | "/messages" | "/streams/deleted")
+            | ("POST", "/streams/undelete" | "/streams/purge") => {
                 let answer = console::answer(self.gateway(), &question()?).await?;
                 Ok(ok.with("content-type", "application/json").body(answer))
             }

@@ -29,7 +29,7 @@ pub(crate) struct Stream {
     /// Its length in bytes.
     pub(crate) tail: u64,
     pub(crate) forks: u64,
-    /// It stays only for its forks.
+    /// It stays only for its forks, or so that it or a fork can be brought back.
     pub(crate) is_deleted: bool,
     pub(crate) expires_ms: Option<u64>,
     pub(crate) last_order: Option<String>,
@@ -101,6 +101,10 @@ pub(crate) enum Rejection {
     TooDeep,
     #[error("the body took too long, and nothing was appended: send it again")]
     PiecesLost,
+    #[error("another stream has that name now: add --as NAME, or delete that one first")]
+    Taken,
+    #[error("that stream was purged or brought back meanwhile")]
+    Purged,
 }
 
 impl Stream {
@@ -126,6 +130,11 @@ impl Stream {
 
     pub(crate) fn is_expired(&self, now_ms: u64) -> bool {
         !self.is_deleted && self.expires_ms.is_some_and(|at| at <= now_ms)
+    }
+
+    /// Whether the protocol has no trace of it any more.
+    pub(crate) const fn is_gone(&self) -> bool {
+        self.is_deleted && self.forks == 0
     }
 
     pub(crate) fn is_alive(&self, now_ms: u64) -> bool {

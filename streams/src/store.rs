@@ -26,7 +26,7 @@ use redb::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::apply::{DEADLINES, FORKERS, Located, Machine, PIECES, is_path_reserved};
+use crate::apply::{DEADLINES, FORKERS, Located, Machine, PIECES, TRASH, is_path_reserved};
 use crate::chunks::{Head, Switched, stream_id};
 use crate::command::{Action, Append, Command, RequestKey};
 use crate::error::{Damage, StoreError};
@@ -337,12 +337,17 @@ impl Store {
         self.with(|database| state(&database.begin_read()?))
     }
 
-    /// Whether a stream may have expired by this time.
+    /// Whether a stream may have expired by this time, or a deleted one is due to be purged.
     pub(crate) fn has_due(&self, now_ms: u64) -> Result<bool, StoreError> {
         self.with(|database| {
-            let deadlines = DEADLINES.read(&database.begin_read()?)?;
-            let first = deadlines.starting_at(&(0, 0))?.next().transpose()?;
-            Ok(first.is_some_and(|((at, _), ())| at <= now_ms))
+            let transaction = database.begin_read()?;
+            let first = DEADLINES.read(&transaction)?.starting_at(&(0, 0))?.next().transpose()?;
+            let deleted = match self.has_subjects() {
+                true => TRASH.read(&transaction)?.starting_at(&(0, 0))?.next().transpose()?,
+                false => None,
+            };
+            let mut times = first.map(|it| it.0).into_iter().chain(deleted.map(|it| it.0));
+            Ok(times.any(|(at, _)| at <= now_ms))
         })
     }
 
@@ -425,7 +430,7 @@ impl Store {
                 if needs_mark && !entry.is_service() {
                     continue;
                 }
-                if command.author.is_some() && !(entry.is_service() && self.has_subjects()) {
+                if command.needs_version_4() && !(entry.is_service() && self.has_subjects()) {
                     continue;
                 }
                 if let Some(step) = SwitchStep::of(&command).filter(|_| entry.is_service()) {
@@ -438,6 +443,7 @@ impl Store {
                 let at = entry.offset.get();
                 let data_offset = at + (PREFIX + entry.payload.len() - data.len()) as u64;
                 let located = Located { at, data_offset, command, data, fork_base };
+                machine.keeps_deleted = self.has_subjects();
                 let outcome = machine.apply(&located, takes_unmarked.is_some())?;
                 self.switched.lock().iter_mut().for_each(|it| machine.finish(&located, it));
                 // An empty piece keeps its request alive, and does not answer that.
@@ -719,6 +725,88 @@ mod tests {
             switch(&empty);
         }
         assert_eq!(store.state().unwrap().bytes, empty.state().unwrap().bytes);
+    }
+
+    /// Each step creates, forks, deletes, brings back or purges. A stream has a byte of each ancestor.
+    fn compare_trash_with_model(steps: Vec<(u8, usize, usize)>) {
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(dir.path()).unwrap();
+        switch(&store);
+        store.switched.lock().as_mut().unwrap().head.has_subjects = true;
+        let (mut model, mut trash) = (<[Option<Vec<u8>>; 4]>::default(), Vec::new());
+        let at_path = |path: usize| store.read(|view| view.at_path(&path.to_string())).unwrap();
+        let delete = |path, content: &mut Option<Vec<u8>>, trash: &mut Vec<_>| {
+            if let Some(content) = content.take() {
+                trash.push(((24 * 3_600_000, at_path(path).unwrap().id), content));
+                assert!(matches!(run(&store, path, 0, Action::Delete, &[]), Outcome::Done));
+            }
+        };
+        for (step, (kind, path, other)) in (0u8..).zip(steps) {
+            match kind {
+                0..3 => {
+                    let source = at_path(other).filter(|it| !it.is_deleted);
+                    let position = source.as_ref().map(|it| (it.family, it.tail));
+                    let fork = source.map(|it| Fork { source: it.path, position, further: 0 });
+                    let create = Create {
+                        content_type: String::new(),
+                        lifetime: None,
+                        is_closed: false,
+                        fork,
+                    };
+                    if let Outcome::Created(_) =
+                        run(&store, path, 0, Action::Create(create), &[step])
+                    {
+                        model[path] =
+                            Some([model[other].clone().unwrap_or_default(), vec![step]].concat());
+                    }
+                }
+                3..5 => delete(path, &mut model[path], &mut trash),
+                _ if trash.is_empty() => {}
+                5..7 => {
+                    let which = other % trash.len();
+                    let outcome = run(&store, path, 0, Action::Undelete(trash[which].0), &[]);
+                    assert_eq!(matches!(outcome, Outcome::Created(_)), model[path].is_none());
+                    model[path].get_or_insert_with(|| trash.remove(which).1);
+                }
+                _ => drop(run(
+                    &store,
+                    9,
+                    0,
+                    Action::Purge(vec![trash.remove(other % trash.len()).0]),
+                    &[],
+                )),
+            }
+            let view = View::open(&store.database().begin_read().unwrap()).unwrap();
+            for (path, expected) in model.iter().enumerate() {
+                assert!(at_path(path).is_none_or(|it| !it.is_gone()), "the trash holds a path");
+                let stream = at_path(path).filter(|it| !it.is_deleted);
+                assert_eq!(&stream.map(|it| read(&store, &view, &it, 0).unwrap()), expected);
+            }
+        }
+        (0..4).for_each(|path| delete(path, &mut model[path], &mut trash));
+        let tick = |now_ms| {
+            apply(
+                &store,
+                Command { now_ms, ..command("", Action::Tick) }.encode(&[]),
+                ForkBase::default(),
+            );
+            store.read(|view| view.streams.count()).unwrap()
+        };
+        assert!(tick(24 * 3_600_000 - 1) >= trash.len() as u64);
+        assert_eq!(store.has_due(24 * 3_600_000).unwrap(), !trash.is_empty());
+        assert_eq!((tick(24 * 3_600_000), store.sequences(|all| all.iter().count())), (0, 0));
+        let keepers = crate::apply::KEEPERS.read(&store.snapshot().unwrap()).unwrap().count();
+        assert_eq!((keepers.unwrap(), store.read(|view| view.paths.count()).unwrap()), (0, 0));
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(40))]
+        #[test]
+        fn deleted_streams_and_forks_come_back_whole_and_nothing_stays_after_a_day(
+            steps in proptest::collection::vec((0..8u8, 0..4usize, 0..4usize), 1..60),
+        ) {
+            compare_trash_with_model(steps);
+        }
     }
 
     fn create(store: &Store, path: usize, data: &[u8]) {

@@ -1,5 +1,5 @@
-//! The switch to version 4: from it on, a command can name its subject. Only a gateway that
-//! knows its callers needs that, so no other appends it.
+//! The switch to version 4: from it on, a command can name its subject, and a deleted stream can
+//! be brought back.
 //!
 //! A gateway of 0.2.0 would skip such commands. It would then acknowledge what the others refuse,
 //! and its cleaner would free their data. So the switch waits while one runs, and it is made of
@@ -87,7 +87,7 @@ pub(crate) async fn switch_if_due(gateway: &Gateway) -> Result<bool, Setback> {
     let old: Vec<_> = parts.into_iter().filter(is_outdated).collect();
     gateway.outdated.lock().note(old.is_empty(), Instant::now());
     let mut is_wanted = false;
-    if !store.has_subjects() && !gateway.admits_all && store.is_switched() {
+    if !store.has_subjects() && store.is_switched() {
         let holds = log.holds().await?;
         progress.reach(holds.end).await?;
         is_wanted = holds.level >= GATEWAYS_3;

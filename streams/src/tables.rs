@@ -3,7 +3,7 @@
 use loglog_gateway::rows::Schema;
 use redb::{ReadTransaction, TableHandle as _};
 
-use crate::apply::{DEADLINES, FORKERS, GARBAGE, PIECES};
+use crate::apply::{DEADLINES, FORKERS, GARBAGE, KEEPERS, PIECES, TRASH};
 use crate::error::{Damage, StoreError};
 use crate::pages::{CHUNKS, DATA, PATHS, STREAMS};
 use crate::producers::PRODUCERS;
@@ -22,7 +22,7 @@ pub(crate) const SEQUENCES: Bytes = Schema::new("sequences");
 type Bytes = Schema<Vec<u8>, Vec<u8>>;
 
 /// The tables of the state machine. Checkpoints depend on their order.
-pub(crate) const TABLES: [Bytes; 10] = [
+pub(crate) const TABLES: [Bytes; 12] = [
     Schema::new(PATHS.name),
     Schema::new(STREAMS.name),
     Schema::new(CHUNKS.name),
@@ -33,7 +33,12 @@ pub(crate) const TABLES: [Bytes; 10] = [
     Schema::new(GARBAGE.name),
     SEQUENCES,
     Schema::new(FORKERS.name),
+    Schema::new(TRASH.name),
+    Schema::new(KEEPERS.name),
 ];
+
+/// The tables that version 4 has added.
+const NEW_IN_4: [&str; 3] = [FORKERS.name, TRASH.name, KEEPERS.name];
 
 /// Whether this table has the streams' data from before the switch.
 pub(crate) fn has_data(table: &str) -> bool {
@@ -70,8 +75,8 @@ impl Layout {
     pub(crate) fn tables(self) -> impl Iterator<Item = Bytes> {
         TABLES.into_iter().filter(move |it| match self {
             Self::Empty | Self::Version1 => false,
-            Self::WithData => ![SEQUENCES.name, FORKERS.name].contains(&it.name),
-            Self::Switched => it.name != FORKERS.name,
+            Self::WithData => it.name != SEQUENCES.name && !NEW_IN_4.contains(&it.name),
+            Self::Switched => !NEW_IN_4.contains(&it.name),
             Self::WithSubjects => true,
         })
     }

@@ -1,6 +1,9 @@
-//! What checks and restores learn from the control entries of an archived log.
+//! What checks, restores and expiry learn from the control entries of an archived log.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::ops::Range;
+use std::time::Duration;
 
 use bytes::Bytes;
 use loglog_archive::{Archive, ArchiveError};
@@ -8,6 +11,7 @@ use loglog_core::log::control::Control;
 use loglog_core::log::names::{Claim, Named};
 use loglog_proto::entry::{EntryRef, Kind, encode_into};
 use loglog_proto::limits::WRITER_MEMORY;
+use loglog_proto::marks::WITHOUT_MARK_MAX;
 use loglog_proto::versions::{CLAIMS, CURSORS_OF_ALL, HOLDS, LATE_SEALS, SEALS, SERVICE_ENTRIES};
 use loglog_proto::{Length, Offset, crc32c, service, walk};
 
@@ -94,6 +98,103 @@ pub(crate) async fn holds(archive: &Archive, end: Offset) -> Result<Holds, Archi
     }
     holds.sort_by_key(|it| it.offset);
     Ok(Holds { are_lost: has_services && !has_all && holds.is_empty(), all: holds })
+}
+
+/// The control entries that begin in `range`, which lies in the segment that begins at its start.
+async fn controls_in(
+    archive: &Archive,
+    range: Range<Offset>,
+) -> Result<Vec<(Offset, Control)>, ArchiveError> {
+    let (mut at, mut all) = (range.start, Vec::new());
+    let mut scan = archive.scan(range).await?;
+    while let Some(bytes) = scan.next().await? {
+        all.extend(controls(at, &bytes));
+        at = scan.scanned().end;
+    }
+    Ok(all)
+}
+
+/// Searches an archive by time. It remembers the first time mark of the segments that it has read.
+#[derive(Default)]
+pub(crate) struct Marks(BTreeMap<Offset, Option<Duration>>);
+
+const fn time_of((offset, control): &(Offset, Control)) -> Option<(Offset, Duration)> {
+    if let Control::Time(time) = control { Some((*offset, *time)) } else { None }
+}
+
+impl Marks {
+    /// The first time mark in these `segments`. A leader writes one after each MiB.
+    async fn first(
+        &mut self,
+        archive: &Archive,
+        segments: &[Range<Offset>],
+    ) -> Result<Option<Duration>, ArchiveError> {
+        let end = segments.first().map_or(Offset::ZERO, |it| it.start + WITHOUT_MARK_MAX);
+        for segment in segments.iter().take_while(|it| it.start < end) {
+            if let Entry::Vacant(unknown) = self.0.entry(segment.start) {
+                let (mut scan, mut at, mut found) =
+                    (archive.scan(segment.clone()).await?, segment.start, None);
+                while found.is_none()
+                    && at < segment.start + WITHOUT_MARK_MAX
+                    && let Some(bytes) = scan.next().await?
+                {
+                    found = controls(at, &bytes).find_map(|it| time_of(&it));
+                    at = scan.scanned().end;
+                }
+                // The last segment may still get a mark.
+                if found.is_some() || segment.end < archive.range().end {
+                    unknown.insert(found.map(|(_, time)| time));
+                }
+            }
+            if let Some(Some(time)) = self.0.get(&segment.start) {
+                return Ok(Some(*time));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The last time mark before `time` since 1970, if one lies in a segment that ends behind
+    /// `known`. All entries before that offset are older. Where marks are missing, it finds an
+    /// earlier one.
+    pub(crate) async fn last_before(
+        &mut self,
+        archive: &Archive,
+        time: Duration,
+        known: Offset,
+    ) -> Result<Option<Offset>, ArchiveError> {
+        let mut segments = archive.segments();
+        segments.retain(|it| it.end > known);
+        self.0.retain(|base, _| segments.first().is_some_and(|it| it.start <= *base));
+        let (mut older, mut newer) = (0, segments.len());
+        while older < newer {
+            let middle = older.midpoint(newer);
+            match self.first(archive, &segments[middle..newer]).await?.is_some_and(|it| it < time) {
+                true => older = middle + 1,
+                false => newer = middle,
+            }
+        }
+        let Some(last) = older.checked_sub(1) else { return Ok(None) };
+        let all = controls_in(archive, segments[last].clone()).await?;
+        let older = all.iter().filter_map(time_of).take_while(|(_, told)| *told < time);
+        Ok(older.last().map(|(offset, _)| offset))
+    }
+}
+
+/// Where the last trim in `range` has let the nodes' log begin.
+pub(crate) async fn last_trim(
+    archive: &Archive,
+    range: Range<Offset>,
+) -> Result<Option<Offset>, ArchiveError> {
+    let segments = archive.segments().into_iter().rev();
+    for segment in segments.filter(|it| it.end > range.start && it.start < range.end) {
+        let found = controls_in(archive, segment.start..segment.end.min(range.end)).await?;
+        if let Some((_, Control::Trim(start))) =
+            found.into_iter().rfind(|(_, it)| matches!(it, Control::Trim(_)))
+        {
+            return Ok(Some(start.offset));
+        }
+    }
+    Ok(None)
 }
 
 impl Hold {

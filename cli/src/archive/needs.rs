@@ -4,7 +4,8 @@ use std::fmt;
 use std::ops::Range;
 
 use loglog_archive::{Archive, ArchiveError};
-use loglog_client::checkpoint::KAFKA;
+use loglog_client::checkpoint::{KAFKA, STREAMS};
+use loglog_client::{Client, Error};
 use loglog_proto::Offset;
 use loglog_proto::limits::WRITER_MEMORY;
 use serde::Serialize;
@@ -22,8 +23,17 @@ pub(crate) struct Needs {
     holds: Vec<Hold>,
     /// Whether services have written entries, and the archive lacks the part with their holds.
     has_lost_holds: bool,
-    /// Each topic with the parts of the log that it needs, also those before its gateways' hold.
-    topics: Vec<(String, Vec<Range<Offset>>)>,
+    /// The gateways' holds, each with what its topics or streams need, also before that hold.
+    of_gateways: Vec<(Hold, Vec<Need>)>,
+}
+
+/// What a topic or a stream needs.
+pub(crate) struct Need {
+    name: String,
+    /// It needs no byte outside these ranges, which are in order.
+    pub(crate) at_most: Vec<Range<Offset>>,
+    /// It needs every byte of these.
+    at_least: Vec<Range<Offset>>,
 }
 
 /// The first offsets that something needs, and an archive lacks.
@@ -49,72 +59,107 @@ impl Loss {
     }
 }
 
+/// The offsets before the last of the `kept` ranges that lie in none of them, in order.
+fn between(mut kept: Vec<Range<Offset>>) -> Vec<Range<Offset>> {
+    kept.sort_unstable_by_key(|it| it.start);
+    let ends = [Offset::ZERO].into_iter().chain(kept.iter().map(|it| it.end));
+    ends.zip(&kept).map(|(end, next)| end..next.start).filter(|it| !it.is_empty()).collect()
+}
+
 impl Needs {
     /// The needs of the archived log, if that ends at `end`.
     pub(crate) async fn of(archive: &Archive, end: Offset) -> Result<Self, ArchiveError> {
         let Holds { all: holds, are_lost: has_lost_holds } = controls::holds(archive, end).await?;
-        let mut needs = Self { end, holds, has_lost_holds, topics: Vec::new() };
-        if let Some(hold) = needs.hold_of_topics() {
-            needs.topics = topics(archive, hold).await?;
+        let mut of_gateways = Vec::new();
+        for hold in &holds {
+            let unknown = || {
+                let name = format!("the unreadable checkpoint of {:?}", hold.name);
+                let at_most = Vec::from_iter(std::iter::once(archive.range().start..hold.offset));
+                vec![Need { name, at_most, at_least: Vec::new() }]
+            };
+            let needs = of_checkpoint(&archive.client(), &hold.name, hold.cursor).await?;
+            of_gateways.push((hold.clone(), needs.unwrap_or_else(unknown)));
         }
-        Ok(needs)
+        Ok(Self { end, holds, has_lost_holds, of_gateways })
     }
 
     pub(crate) fn lowest_hold(&self) -> Option<&Hold> {
         self.holds.first()
     }
 
-    fn hold_of_topics(&self) -> Option<&Hold> {
-        self.holds.iter().find(|it| it.name == KAFKA)
+    /// The holds of gateways that have data, each with the offset at which that begins. It lies
+    /// before the hold if the archive alone has it.
+    pub(crate) fn oldest_data(&self) -> impl Iterator<Item = (&Hold, Offset)> {
+        self.of_gateways.iter().filter_map(|(hold, needs)| {
+            Some((hold, needs.iter().filter_map(|it| Some(it.at_most.first()?.start)).min()?))
+        })
     }
 
-    /// If a hold has passed live data, since the archive has that: the hold, and where the data
-    /// begins.
-    pub(crate) fn tiered(&self) -> Option<(&Hold, Offset)> {
-        let oldest = self.topics.iter().filter_map(|(_, it)| Some(it.first()?.start)).min()?;
-        Some((self.hold_of_topics().filter(|it| oldest < it.offset)?, oldest))
-    }
-
-    /// What needs a byte that the archive lacks, or that lies in a `damaged` part of it.
-    pub(crate) fn losses(&self, archive: &Archive, damaged: &[Range<Offset>]) -> Vec<Loss> {
+    /// What needs a byte that the archive lacks, or that lies in a `damaged` range. Expiry has taken
+    /// what lies between the `kept` ranges.
+    pub(crate) fn losses(
+        &self,
+        archive: &Archive,
+        damaged: &[Range<Offset>],
+        kept: Vec<Range<Offset>>,
+    ) -> Vec<Loss> {
+        let expired = &between(kept);
         let mut gaps = [archive.holes(), damaged.to_vec()].concat();
         gaps.push(Offset::ZERO..archive.range().start);
         gaps.sort_unstable_by_key(|it| it.start);
-        let first_loss = |needed_by: String, needed: &[Range<Offset>]| {
+        let first_loss = |gaps: &[Range<Offset>], needed_by: String, needed: &[Range<Offset>]| {
             let overlap = |gap: &Range<Offset>| {
                 let behind = &needed[needed.partition_point(|it| it.end <= gap.start)..];
                 let within = &behind[..behind.partition_point(|it| it.start < gap.end)];
                 let (from, to) = (within.first()?.start, within.last()?.end);
                 Some(from.max(gap.start)..to.min(gap.end)).filter(|it| !it.is_empty())
             };
-            let Range { start: from, end: to } = gaps.iter().find_map(overlap)?;
+            let (first, last) = (needed.first()?.start, needed.last()?.end);
+            let mut near = gaps.iter().take_while(|it| it.start < last).filter(|it| it.end > first);
+            let Range { start: from, end: to } = near.find_map(overlap)?;
             Some(Loss { needed_by, from, to })
         };
         let of_holds = self.holds.iter().map(|it| {
             first_loss(
+                &gaps,
                 format!("the hold {:?}", it.name),
                 std::slice::from_ref(&(it.offset..self.end)),
             )
         });
-        let of_topics = self.topics.iter().map(|(name, it)| first_loss(name.clone(), it));
+        let of_data = self.of_gateways.iter().flat_map(|(_, needs)| needs).map(|it| {
+            let lost = first_loss(&gaps, it.name.clone(), &it.at_most);
+            lost.or_else(|| first_loss(expired, it.name.clone(), &it.at_least))
+        });
         let names = self.end.saturating_back(WRITER_MEMORY)..self.end;
-        let of_names = self
-            .has_lost_holds
-            .then(|| first_loss("the list of gateways' and services' holds".to_owned(), &[names]));
-        of_holds.chain(of_topics).chain(of_names).flatten().collect()
+        let of_names = self.has_lost_holds.then(|| {
+            first_loss(&gaps, "the list of gateways' and services' holds".to_owned(), &[names])
+        });
+        of_holds.chain(of_data).chain(of_names).flatten().collect()
     }
 }
 
-/// What each topic needs, by the checkpoint of this `hold`.
-#[cfg_attr(not(feature = "gateways"), expect(clippy::unused_async, reason = "it reads nothing"))]
-async fn topics(
-    archive: &Archive,
-    hold: &Hold,
-) -> Result<Vec<(String, Vec<Range<Offset>>)>, ArchiveError> {
+/// What the service with the hold `name` needs before that hold, by its checkpoint at `cursor`.
+/// `None` if that is not known. Only gateways leave data to the archive.
+#[cfg_attr(not(feature = "gateways"), expect(unused_variables, clippy::unused_async))]
+pub(crate) async fn of_checkpoint(
+    log: &Client,
+    name: &str,
+    cursor: Offset,
+) -> Result<Option<Vec<Need>>, Error> {
     #[cfg(feature = "gateways")]
-    if let Some(topics) = loglog_kafka::needs_of_topics(&archive.client(), hold.cursor).await? {
-        return Ok(topics.into_iter().map(|(name, it)| (format!("topic '{name}'"), it)).collect());
+    {
+        let found = match name {
+            KAFKA => loglog_kafka::needs_of_topics(log, cursor).await?,
+            STREAMS => loglog_streams::needs_of_streams(log, cursor).await?,
+            _ => Some(Vec::new()),
+        };
+        let own = |it: loglog_gateway::needs::Need| Need {
+            name: it.name,
+            at_most: it.at_most,
+            at_least: it.at_least,
+        };
+        Ok(found.map(|all| all.into_iter().map(own).collect()))
     }
-    let all = Vec::from_iter(std::iter::once(archive.range().start..hold.offset));
-    Ok(vec![("any topic of a checkpoint that cannot be read".to_owned(), all)])
+    #[cfg(not(feature = "gateways"))]
+    Ok((![KAFKA, STREAMS].contains(&name)).then(Vec::new))
 }

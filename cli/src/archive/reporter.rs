@@ -3,10 +3,11 @@
 use std::cell::RefCell;
 use std::convert::Infallible;
 use std::ops::Range;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use loglog_archive::{ArchiveError, ArchiverEvent};
 use loglog_client::{Client, HeldCursor, Offset, PartReport, Trouble};
+use loglog_platform::clock::unix_ms;
 use tokio::time::Instant;
 
 /// An election, or a store's short outage, takes less.
@@ -21,7 +22,6 @@ pub(crate) struct Reporter {
 #[derive(Default)]
 struct State {
     archived: Offset,
-    has_archived: bool,
     /// Since when it has work, and has not got further.
     stands_since: Option<Instant>,
     error: Option<String>,
@@ -30,6 +30,10 @@ struct State {
     /// A hold that lies before the archive's start.
     lack: Option<Trouble>,
     takeover: Option<Trouble>,
+    damage: Option<Trouble>,
+    expiry: Option<Trouble>,
+    /// When the last round began that has succeeded.
+    reaches: Option<SystemTime>,
 }
 
 impl Reporter {
@@ -100,9 +104,38 @@ impl Reporter {
         });
     }
 
+    /// These objects were read back, and are damaged.
+    pub(crate) fn note_damage(&self, damage: &[ArchiveError]) {
+        self.state.borrow_mut().damage = damage.first().map(|first| {
+            let cure = "put that object back from a node, a copy or the bucket's old versions. \
+                `loglog archive check` names what needs it";
+            Trouble::error(
+                "archive_damaged",
+                "archive",
+                format!("a restore would not be whole: {first}"),
+                cure,
+            )
+        });
+    }
+
+    /// The last round of expiry has met this `error`, which waiting may not cure.
+    pub(crate) fn note_expiry(&self, error: Option<&ArchiveError>) {
+        self.state.borrow_mut().expiry = error.map(|error| {
+            let why =
+                if let ArchiveError::Unusable { why, .. } = error { why } else { &error.cause() };
+            let cure = "remove the cause, and expiry goes on by itself";
+            Trouble::warning(
+                "archive_expiry_fails",
+                "archive",
+                format!("the archive does not shrink: {why}"),
+                cure,
+            )
+        });
+    }
+
     /// Whether a round has succeeded.
     pub(crate) fn has_archived(&self) -> bool {
-        self.state.borrow().has_archived
+        self.state.borrow().reaches.is_some()
     }
 
     /// Runs a round, and notes how it ends.
@@ -111,9 +144,10 @@ impl Reporter {
         round: impl Future<Output = Result<Offset, ArchiveError>>,
     ) -> Result<Offset, ArchiveError> {
         self.state.borrow_mut().stands_since.get_or_insert_with(Instant::now);
+        let began = UNIX_EPOCH + Duration::from_millis(unix_ms());
         let ended = round.await;
         let state = &mut *self.state.borrow_mut();
-        state.has_archived |= ended.is_ok();
+        state.reaches = ended.is_ok().then_some(began).or(state.reaches);
         match &ended {
             Ok(end) => (state.archived, state.stands_since, state.error) = (*end, None, None),
             Err(error) => state.error = Some(error.cause()),
@@ -131,15 +165,18 @@ impl Reporter {
         });
         let hole = state.hole.as_ref().map(|problem| {
             let cure = "no restore passes that hole. Put lost objects back from a copy. Otherwise \
-                delete the objects before it, or begin an archive at another address: both lose \
-                the older history, and the records that gateways serve from there";
+                set archive.keep, which lets a hole go once nothing needs it";
             Trouble::error("archive_hole", "archive", problem, cure)
         });
         report.offset = state.archived;
         let every = loglog::units::format_duration(self.every);
         report.summary = format!("every {every}, with the cursor {}", report.cursor);
-        let all = [hole, state.lack.clone(), standstill, state.takeover.clone()];
-        report.set_troubles(all.into_iter().flatten().collect());
+        let losses = [hole, state.lack.clone(), state.damage.clone()];
+        if let Some(time) = state.reaches.filter(|_| losses.iter().all(Option::is_none)) {
+            report.summary += &format!("; a restore reaches up to {}", crate::moment::in_utc(time));
+        }
+        let others = [standstill, state.takeover.clone(), state.expiry.clone()];
+        report.set_troubles(losses.into_iter().chain(others).flatten().collect());
         report
     }
 

@@ -49,7 +49,9 @@ pub(super) async fn run(args: Args, first: &Gateway, own: PartKind, at: &Endpoin
 
     let end = close_segments(&log, holds.end, holds.segment_bytes_max).await?;
     let may_trim_at = Instant::now() + REPEAT_TIME;
-    tell!("loglog: copying all live data before offset {end} to the end of the log");
+    tell!(
+        "loglog: purging deleted topics and streams, and copying all live data before offset {end} to the end of the log"
+    );
     let gateways = [first].into_iter().chain(&other);
     try_join_all(gateways.map(|it| it.at.ask("POST", "/clean", COPY_WAIT))).await?;
     sleep_until(may_trim_at).await;

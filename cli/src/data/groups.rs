@@ -9,7 +9,7 @@ use loglog_cli_common::table::{counted, facts, grouped, quoted, table};
 use loglog_client::PartKind;
 use serde_json::Value;
 
-use super::{Asking, Consent, Query, cell, fields, number, pairs, rows};
+use super::{Asking, Consent, Query, cell, cuts, fields, number, pairs, rows};
 use crate::moment;
 
 #[derive(clap::Args)]
@@ -35,8 +35,12 @@ enum What {
         name: String,
 
         /// start, end, an offset, or a time such as '10 min ago' or '2026-12-01 09:00'
-        #[arg(long, value_name = "WHERE", value_parser = target)]
-        to: String,
+        #[arg(long, value_name = "WHERE", value_parser = target, required_unless_present = "cut")]
+        to: Option<String>,
+
+        /// To the cut at this offset of the log, or at this time. See `loglog topics cut`
+        #[arg(long, value_name = "OFFSET|TIME", value_parser = cuts::moment, conflicts_with = "to")]
+        cut: Option<String>,
 
         /// Only in this topic, in which the group may be new. May be repeated
         #[arg(long, value_name = "NAME")]
@@ -80,12 +84,14 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         What::Describe { name } => {
             gateway.print(&gateway.get("/group", &Query::named(&name)).await?, describe)
         }
-        What::Reset { name, to, topic, partition, consent } => {
-            let query = Query::named(&name)
-                .with("to", [to])
-                .with("topic", topic)
-                .with("partition", partition);
+        What::Reset { name, to, cut, topic, partition, consent } => {
+            let places = Query::named(&name).with("topic", topic).with("partition", partition);
+            let mut query = places.clone().with("to", to.or(cut.map(|it| format!("cut:{it}"))));
             let plan = gateway.post("/groups/reset", &query.dry_run()).await?;
+            if let Some(cut) = plan.get("cut") {
+                cuts::warn(cut);
+                query = places.with("to", [format!("cut:{}", cut["offset"])]);
+            }
             let [skipped, repeated] = ["skipped", "repeated"].map(|field| {
                 counted(
                     rows(&plan["moves"]).map(|it| number(&it[field])).sum(),

@@ -2,6 +2,7 @@
 //! leader names.
 
 mod clean;
+mod cuts;
 pub mod groups;
 pub(crate) mod streams;
 pub mod topics;
@@ -172,6 +173,35 @@ impl Consent {
             "yes" => Ok(()),
             _ => Err(Stop::failed("nothing was changed: add --yes to do it")),
         }
+    }
+}
+
+/// A time in milliseconds since 1970, or `-` for none.
+fn time_cell(value: &Value) -> String {
+    let time =
+        value.as_u64().map(|it| std::time::UNIX_EPOCH + Duration::from_millis(it / 1000 * 1000));
+    time.map_or_else(|| "-".to_owned(), crate::moment::in_utc)
+}
+
+/// The table of the deleted topics or streams, with the `field` that tells those of one name apart.
+fn deleted_table(list: &Value, kind: &str, field: &str) -> String {
+    let heading = [kind, field, "bytes", "deleted", "kept until"].map(String::from).to_vec();
+    let row = |it: &Value| {
+        let [deleted, until] =
+            ["deleted_unix_ms", "kept_until_unix_ms"].map(|name| time_cell(&it[name]));
+        let bytes = loglog_cli_common::table::grouped(number(&it["bytes"]));
+        vec![cell(&it["name"]), cell(&it[field]), bytes, deleted, until]
+    };
+    loglog_cli_common::table::table(
+        &[heading].into_iter().chain(rows(list).map(row)).collect::<Vec<_>>(),
+    )
+}
+
+/// Turns the failure for a name that does not exist into `None`, if that `is_allowed`.
+fn if_found(found: Outcome<Value>, is_allowed: bool) -> Outcome<Option<Value>> {
+    match found {
+        Err(Stop::Failure(Exit::NotFound, _)) if is_allowed => Ok(None),
+        found => found.map(Some),
     }
 }
 

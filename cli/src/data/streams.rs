@@ -1,4 +1,4 @@
-//! `loglog streams`: lists and deletes the streams of the HTTP gateway.
+//! `loglog streams`: lists and deletes the streams of the HTTP gateway, and brings them back.
 
 use loglog::units::about_bytes;
 use loglog_cli_common::connect::Endpoints;
@@ -8,7 +8,7 @@ use loglog_cli_common::table::{grouped, table};
 use loglog_client::PartKind;
 use serde_json::Value;
 
-use super::{Asking, Consent, Gateway, Query, WAIT, cell, number, rows};
+use super::{Asking, Consent, Gateway, Query, WAIT, cell, deleted_table, if_found, number, rows};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -25,14 +25,31 @@ enum What {
         /// Only those whose names begin so
         prefix: Option<String>,
     },
-    /// Delete a stream with all its messages. It says how much, and asks first
+    /// Delete a stream with all its messages. It says how much, and asks first. `undelete` brings it back for a day
     Delete {
         /// What follows /v1/stream/ in its URL
         name: String,
+        /// Let it go now and for good, with the streams of this name that were deleted earlier
+        #[arg(long)]
+        purge: bool,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Erase deleted records and streams from the nodes now, but no entry of another program
+    /// Bring a deleted stream back. Without a name, list the last 1,000 that can be
+    Undelete {
+        /// The stream. If several had this name, it is the one that was deleted last
+        name: Option<String>,
+        /// The one with this id in the list
+        #[arg(long, value_name = "ID", requires = "name")]
+        id: Option<u64>,
+        /// Give it this name
+        #[arg(long = "as", value_name = "NAME", requires = "name")]
+        new_name: Option<String>,
+        /// List only those whose names begin so
+        #[arg(long, value_name = "TEXT", conflicts_with = "name")]
+        prefix: Option<String>,
+    },
+    /// Erase deleted records, topics and streams from the nodes now and for good, but no entry of another program
     Clean(super::clean::Args),
 }
 
@@ -41,15 +58,43 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
     match args.what {
         What::Clean(clean) => super::clean::run(clean, &gateway, PartKind::Streams, at).await,
         What::List { prefix } => gateway.print(&all(&gateway, prefix).await?, list),
-        What::Delete { name, consent } => {
-            let stream = gateway.get("/stream", &Query::named(&name)).await?;
-            let (name, size) = (cell(&stream["name"]), about_bytes(number(&stream["bytes"])));
-            consent.obtain(format_args!("this deletes stream {name}, which has {size}"))?;
-            let path = format!("/v1/stream/{}", stream["name"].as_str().unwrap_or_default());
-            gateway.at.ask("DELETE", &path, WAIT).await?;
-            after_change(gateway.print(&stream, |_| format!("deleted {name}")))
+        What::Delete { name, purge, consent } => delete(&gateway, &name, purge, &consent).await,
+        What::Undelete { name: None, prefix, .. } => {
+            let deleted =
+                gateway.get("/streams/deleted", &Query::default().with("prefix", prefix)).await?;
+            gateway.print(&deleted, |it| deleted_table(it, "stream", "id"))
+        }
+        What::Undelete { name: Some(name), id, new_name, .. } => {
+            let query = Query::named(&name).with("id", id).with("as", new_name);
+            let told = |it: &Value| format!("brought back {}", content(it));
+            after_change(gateway.print(&gateway.post("/streams/undelete", &query).await?, told))
         }
     }
+}
+
+fn content(stream: &Value) -> String {
+    format!("stream {}, which has {}", cell(&stream["name"]), about_bytes(number(&stream["bytes"])))
+}
+
+async fn delete(gateway: &Gateway, name: &str, purges: bool, consent: &Consent) -> Outcome {
+    let query = Query::named(name);
+    let earlier =
+        if purges { gateway.post("/streams/purge", &query.dry_run()).await? } else { Value::Null };
+    let present = if_found(gateway.get("/stream", &query).await, rows(&earlier).next().is_some())?;
+    let all: Vec<_> = present.iter().chain(rows(&earlier)).collect();
+    let is_kept = !purges && present.as_ref().is_some_and(|it| it["is_kept_if_deleted"] == true);
+    let (each, for_good) =
+        (all.iter().map(|it| content(it)), if is_kept { "" } else { ", for good" });
+    consent
+        .obtain(format_args!("this deletes {}{for_good}", Vec::from_iter(each).join(", and ")))?;
+    if let Some(stream) = &present {
+        let path = format!("/v1/stream/{}", stream["name"].as_str().unwrap_or_default());
+        gateway.at.ask("DELETE", &path, WAIT).await?;
+    }
+    if purges {
+        gateway.post("/streams/purge", &query).await?;
+    }
+    after_change(gateway.print(all[0], |it| format!("deleted {}", cell(&it["name"]))))
 }
 
 async fn all(gateway: &Gateway, prefix: Option<String>) -> Outcome<Value> {

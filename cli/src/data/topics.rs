@@ -1,4 +1,5 @@
-//! `loglog topics`: lists, describes, creates, changes and deletes Kafka's topics.
+//! `loglog topics`: lists, describes, creates, changes and deletes Kafka's topics, brings them
+//! back, and shows cuts.
 
 use loglog::units::{about_bytes, parse_bytes};
 use loglog_actors::settings::units::parse_age;
@@ -6,10 +7,14 @@ use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::Outcome;
 use loglog_cli_common::output::after_change;
 use loglog_cli_common::table::{counted, facts, grouped, table};
+use loglog_cli_common::tell;
 use loglog_client::PartKind;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::{Asking, Consent, Query, cell, fields, number, pairs, rows};
+use super::{
+    Asking, Consent, Gateway, Query, cell, cuts, deleted_table, fields, if_found, number, pairs,
+    rows,
+};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -37,14 +42,40 @@ enum What {
         #[command(flatten)]
         consent: Consent,
     },
-    /// Delete a topic with all its records. It says how many, and asks first
+    /// Delete a topic with all its records. It says how many, and asks first. `undelete` brings it back for a day
     Delete {
         /// The topic
         name: String,
+        /// Let it go now and for good, with the topics of this name that were deleted earlier
+        #[arg(long)]
+        purge: bool,
         #[command(flatten)]
         consent: Consent,
     },
-    /// Erase deleted records and streams from the nodes now, but no entry of another program
+    /// Bring a deleted topic back, with its groups' positions. Without a name, list those that can be
+    Undelete {
+        /// The topic. If several had this name, it is the one that was deleted last
+        name: Option<String>,
+        /// The one that was deleted at this offset of the log
+        #[arg(long, value_name = "OFFSET", requires = "name")]
+        offset: Option<u64>,
+        /// Give it this name
+        #[arg(long = "as", value_name = "NAME", requires = "name")]
+        new_name: Option<String>,
+        /// Delete the topic that has its name now, such as one that a producer has created anew
+        #[arg(long, requires = "name")]
+        replace: bool,
+    },
+    /// Show where all partitions stood at one moment, at which no transaction was open
+    Cut {
+        /// Only these topics
+        #[arg(value_name = "NAME")]
+        topics: Vec<String>,
+        /// An offset of the log, or a time such as '10 min ago'. By default now
+        #[arg(long, value_name = "OFFSET|TIME", value_parser = cuts::moment)]
+        at: Option<String>,
+    },
+    /// Erase deleted records, topics and streams from the nodes now and for good, but no entry of another program
     Clean(super::clean::Args),
 }
 
@@ -109,14 +140,47 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
                 gateway.print(&gateway.post("/topics/set", &wanted.query()).await?, describe),
             )
         }
-        What::Delete { name, consent } => {
-            let query = Query::named(&name);
-            let topic = gateway.post("/topics/delete", &query.dry_run()).await?;
-            consent.obtain(format_args!("this deletes {}", content(&topic)))?;
-            let told = |it: &Value| format!("deleted {name} at offset {} of the log", it["offset"]);
-            after_change(gateway.print(&gateway.post("/topics/delete", &query).await?, told))
+        What::Delete { name, purge, consent } => delete(&gateway, &name, purge, &consent).await,
+        What::Undelete { name: None, .. } => {
+            let deleted = gateway.get("/topics/deleted", &Query::default()).await?;
+            gateway.print(&deleted, |it| deleted_table(it, "topic", "offset"))
+        }
+        What::Undelete { name: Some(name), offset, new_name, replace } => {
+            let query = Query::named(&name).with("offset", offset).with("as", new_name);
+            let query = query.with("replace", [replace]);
+            after_change(gateway.print(&gateway.post("/topics/undelete", &query).await?, describe))
+        }
+        What::Cut { topics, at } => {
+            let query = Query::default().with("topic", topics).with("at", at);
+            let cut = gateway.get("/cut", &query).await?;
+            cuts::warn(&cut);
+            gateway.print(&cut, cuts::describe)
         }
     }
+}
+
+async fn delete(gateway: &Gateway, name: &str, purges: bool, consent: &Consent) -> Outcome {
+    let query = Query::named(name);
+    let earlier =
+        if purges { gateway.post("/topics/purge", &query.dry_run()).await? } else { Value::Null };
+    let has_earlier = rows(&earlier).next().is_some();
+    let present = if_found(gateway.post("/topics/delete", &query.dry_run()).await, has_earlier)?;
+    let all: Vec<_> = present.iter().chain(rows(&earlier)).map(content).collect();
+    let is_kept = !purges && present.as_ref().is_some_and(|it| it["is_kept"] == true);
+    let for_good = if is_kept { "" } else { ", for good" };
+    consent.obtain(format_args!("this deletes {}{for_good}", all.join(", and ")))?;
+    let (mut answer, mut told) = (json!({ "name": name }), format!("purged {name}"));
+    if present.is_some() {
+        answer = gateway.post("/topics/delete", &query).await?;
+        told = format!("deleted {name} at offset {} of the log", answer["offset"]);
+    }
+    if purges {
+        answer["purged"] = gateway.post("/topics/purge", &query).await?;
+        answer["is_kept"] = false.into();
+    } else if is_kept {
+        tell!("loglog: for up to a day, `loglog topics undelete {name}` brings it back");
+    }
+    after_change(gateway.print(&answer, |_| told))
 }
 
 fn content(topic: &Value) -> String {

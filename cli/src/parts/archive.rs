@@ -4,7 +4,7 @@
 //! host's own, so every node fills it, with a cursor of its own. The other nodes try their store
 //! now and then, so that wrong credentials show before a failover.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::path::Path;
@@ -22,6 +22,8 @@ use slog::{Logger, info, warn};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::restored::ORIGIN_FILE;
+use crate::archive::read_back::ReadBack;
+use crate::archive::window::{Expirer, Window};
 use crate::archive::{Reporter, pause_after, round_interval};
 
 /// How late a change of the leader is noticed.
@@ -34,6 +36,8 @@ const BUCKET_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// After a store has failed its check, so that a cure soon shows.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// One round of expiry may fail because a trim or another archiver has overtaken it.
+const EXPIRY_FAILURES_TOLD: u32 = 3;
 
 static LOGGER: OnceLock<Logger> = OnceLock::new();
 
@@ -44,6 +48,9 @@ pub(super) struct Archiving {
     every: Duration,
     is_folder: bool,
     cursor: String,
+    /// `None` if nothing expires.
+    window: Option<Window>,
+    read_back: Option<Duration>,
 }
 
 /// The archive's URL. That of a folder is its whole path.
@@ -62,7 +69,12 @@ impl Archiving {
         }
         let own = if is_folder { &format!("{url}@{}", node.node.id) } else { &url };
         let cursor = Archiver::cursor_for(own);
-        Ok(Self { node: node.clone(), url, every: config.every, is_folder, cursor })
+        let window = config.keep.map(|keep| Window {
+            length: keep.max(node.keep.never_before.unwrap_or_default()),
+            takes_entries: config.expire_entries,
+        });
+        let (every, read_back) = (config.every, config.read_back);
+        Ok(Self { node: node.clone(), url, every, is_folder, cursor, window, read_back })
     }
 
     fn is_due(&self, host: &Host) -> bool {
@@ -126,17 +138,16 @@ impl Archiving {
         }
     }
 
-    /// Looks for objects that the archive has lost. A store that fails is the rounds' to tell.
+    /// Looks for objects that the archive has lost, and reads some back. A store that fails is the
+    /// rounds' to tell.
     async fn audit(&self, log: &Client, reporter: &Reporter) -> Infallible {
-        let (start, mut is_lacking) = (Cell::new(None), false);
+        let (mut read_back, mut is_lacking, mut is_damaged) =
+            (ReadBack::new(self.read_back), false, false);
         loop {
-            let holes = async {
-                let archive = Archive::open(&self.url).await.ok()?;
-                start.set(Some(archive.range().start));
-                Some(archive.holes())
-            };
+            let mut listed = None;
+            let holes = async { Some(listed.insert(Archive::open(&self.url).await.ok()?).holes()) };
             let has_hole = reporter.audit(holes).await;
-            match start.take() {
+            match listed.as_ref().map(|it| it.range().start) {
                 Some(Offset::ZERO) => is_lacking = reporter.note_start(Offset::ZERO, None),
                 // Asked after the listing, since holds only move forward.
                 Some(start) if let Ok(holds) = log.holds().await => {
@@ -144,8 +155,33 @@ impl Archiving {
                 }
                 _ => {}
             }
-            let is_soon = has_hole || is_lacking || self.is_folder;
-            sleep(if is_soon { CHECK_INTERVAL } else { BUCKET_CHECK_INTERVAL }).await;
+            if let Some(archive) = listed
+                && let Ok(damage) = read_back.round(&archive).await
+            {
+                reporter.note_damage(&damage);
+                is_damaged = !damage.is_empty();
+            }
+            let is_soon = has_hole || is_lacking || is_damaged || self.is_folder;
+            let pause = if is_soon { CHECK_INTERVAL } else { BUCKET_CHECK_INTERVAL };
+            sleep(self.read_back.map_or(pause, |period| pause.min(period / 8))).await;
+        }
+    }
+
+    /// Deletes what no restore within the window needs.
+    async fn expire(&self, log: &Client, reporter: &Reporter) -> Infallible {
+        let Some(window) = self.window else { return std::future::pending().await };
+        // The first round refuses another log's archive, and tells a new one of its origin.
+        while !reporter.has_archived() {
+            sleep(LEAD_POLL).await;
+        }
+        let (mut expirer, mut failures) = (Expirer::new(window), 0);
+        loop {
+            let error = expirer.round(log, &self.url).await.err();
+            failures = if error.is_some() { failures + 1 } else { 0 };
+            reporter.note_expiry(error.as_ref().filter(|_| failures >= EXPIRY_FAILURES_TOLD));
+            // A round may download much before it fails, so a lasting failure slows the attempts.
+            let retry = (failures > 0).then(|| CHECK_INTERVAL.saturating_mul(failures));
+            sleep(window.pause().min(retry.unwrap_or(Duration::MAX))).await;
         }
     }
 
@@ -273,6 +309,7 @@ impl Part for Archiving {
                     () = stop.clone() => Some(Ok(())),
                     error = self.fill(&log, &reporter, &host) => Some(Err(error.cause())),
                     never = self.audit(&log, &reporter) => match never {},
+                    never = self.expire(&log, &reporter) => match never {},
                     never = self.inherit(&reporter) => match never {},
                     never = reporter.run(&log) => match never {},
                     () = self.until_due_is(false, &host) => None,

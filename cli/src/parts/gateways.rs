@@ -83,6 +83,7 @@ pub(super) fn of(
             allow_host: hosts.to_vec(),
             allow_origin: origins.collect::<Result<_, _>>()?,
             cursor: None,
+            local_age: config.streams.local_age,
             no_streams_trimmed: config.streams.no_streams_trimmed,
             threads: node.network.threads,
             cleaner_unit,

@@ -1,16 +1,21 @@
 //! For which node a restore makes the directory.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use loglog::config::Sources;
 use loglog_archive::Archive;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_proto::{ClusterId, NodeId};
+use loglog_storage::{OsVfs, Vfs};
 
 use crate::archive::normal_url;
 
 pub(super) struct Target {
+    pub(super) disk: Arc<dyn Vfs>,
     pub(super) dir: PathBuf,
+    /// Where its parts look for their files. That is `dir`, unless the disk is simulated.
+    pub(super) parts_dir: PathBuf,
     pub(super) node: NodeId,
     /// `None` if any new id will do.
     pub(super) cluster: Option<ClusterId>,
@@ -23,7 +28,16 @@ pub(super) struct Target {
 impl Target {
     pub(super) fn at(dir: PathBuf) -> Self {
         let node = NodeId::new(1).expect("one is not zero");
-        Self { dir, node, cluster: None, addresses: Default::default(), tier_lacks: None }
+        let (disk, parts_dir) = (Arc::new(OsVfs::new(true)), dir.clone());
+        Self {
+            disk,
+            dir,
+            parts_dir,
+            node,
+            cluster: None,
+            addresses: Default::default(),
+            tier_lacks: None,
+        }
     }
 
     /// The node that `file` configures, for the log of the cluster `old` in the archive at `url`.
@@ -67,12 +81,7 @@ impl Target {
         };
         let own = nodes.iter().find(|it| it.id == node);
         let addresses = own.map(|it| (it.peer.clone(), it.client.clone())).unwrap_or_default();
-        Ok(Self {
-            dir: settings.data.dir,
-            node,
-            cluster: settings.cluster.id,
-            addresses,
-            tier_lacks,
-        })
+        let cluster = settings.cluster.id;
+        Ok(Self { node, cluster, addresses, tier_lacks, ..Self::at(settings.data.dir) })
     }
 }

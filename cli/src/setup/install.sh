@@ -11,7 +11,7 @@ case ${1-} in
 esac
 etc=/etc/loglog unit=loglogd
 [ ! -f second ] || etc=/etc/loglog/second unit=loglogd-second
-install -D -o loglog -m 600 -t "$etc/tls" tls/ca.crt tls/tls.crt tls/tls.key
+install -D -o loglog -m 600 -t "$etc/tls" tls/*
 install -o loglog -m 600 -t "$etc" loglogd.toml access.toml
 if [ -f environment ]; then
     install -o loglog -m 600 -t "$etc" environment

@@ -5,6 +5,7 @@ use std::fs::{self, DirBuilder};
 use std::net::{IpAddr, Ipv6Addr};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use loglog_actors::settings::units::parse_age;
 use loglog_archive::Archive;
@@ -12,11 +13,13 @@ use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_proto::{ClusterId, NodeId};
 
+use self::earlier::Earlier;
 use self::environment::Environment;
 use crate::archive::normal_url;
 use crate::certs::{self, DAYS};
 use crate::recover::draw_identity;
 
+mod earlier;
 mod environment;
 
 const ACCESS: &str = "\
@@ -27,6 +30,10 @@ may = [\"read\", \"append\", \"trim\", \"manage\"]
 
 const UNLIMITED: &str = "Topics have no limit unless they set one, so they can fill the disks. \
     For a default, add --retention 7d, or set kafka.topic_defaults.\n\n";
+
+const KEPT: &str = "The hosts' loglogd.toml and access.toml come from the old folder. Repeat in them \
+    what you have since changed on the old hosts alone, such as revoked permissions. Check any \
+    address in [kafka].\n\n";
 
 #[derive(clap::Args)]
 #[command(after_help = "The steps after it: docs/operations/cluster.md.")]
@@ -55,9 +62,9 @@ pub(crate) struct Args {
     #[arg(long, value_name = "URL")]
     archive: Option<String>,
 
-    /// How long the nodes keep the records of new topics, such as 1d. The archive serves older ones
-    #[arg(long, value_name = "AGE", value_parser = parse_retention)]
-    #[arg(requires_all = ["kafka", "archive"])]
+    /// How long the nodes keep the data of new topics and of streams, such as 1d. The archive serves
+    /// older data, and deletes what no restore within 7 days needs
+    #[arg(long, value_name = "AGE", value_parser = parse_retention, requires = "archive")]
     tier: Option<u128>,
 
     /// A file with lines such as AWS_ACCESS_KEY_ID=…, for the daemons' environment
@@ -67,6 +74,12 @@ pub(crate) struct Args {
     /// The cluster begins with the log in this archive, which the first host restores
     #[arg(long, value_name = "URL")]
     restore: Option<String>,
+
+    /// Keep the certificate authority, the access file and the settings of the restored cluster, so
+    /// that its clients need no change. Name the folder that `loglog setup` has made for it
+    #[arg(long, value_name = "DIR", requires_all = ["restore", "archive"])]
+    #[arg(conflicts_with_all = ["retention", "tier", "second"])]
+    like: Option<PathBuf>,
 
     /// Run beside another cluster on the same hosts, as loglogd-second, with all ports 10 higher
     #[arg(long)]
@@ -88,15 +101,24 @@ struct Ports {
     streams: u16,
 }
 
-pub(crate) async fn run(args: Args) -> Outcome {
+pub(crate) async fn run(mut args: Args) -> Outcome {
     let hosts: Vec<String> = args.hosts.iter().map(|it| it.trim().to_owned()).collect();
     args.check(&hosts)?;
+    let earlier = args.like.as_deref().map(Earlier::read).transpose()?;
+    if let Some(earlier) = &earlier {
+        args.environment = args.environment.take().or_else(|| earlier.file("environment"));
+        args.second |= earlier.file("second").is_some();
+    }
     let environment = args.environment.as_deref().map(Environment::read).transpose()?;
     if let Some(environment) = environment.as_ref().filter(|_| args.restore.is_some()) {
         environment.enter()?;
     }
     let cluster = match &args.restore {
-        Some(url) => draw_identity(Archive::open(url).await?.description().cluster).0,
+        Some(url) => {
+            let archived = Archive::open(url).await?.description().cluster;
+            earlier.iter().try_for_each(|it| it.check(archived))?;
+            draw_identity(archived).0
+        }
         None => {
             std::iter::repeat_with(rand::random).find_map(ClusterId::new).expect("it is endless")
         }
@@ -108,20 +130,35 @@ pub(crate) async fn run(args: Args) -> Outcome {
         Stop::failed(format!("cannot make {} ({error}): name a new --dir", args.dir.display()))
     })?;
     let certs_dir = args.dir.join("certs");
-    certs::new(&certs_dir, Some(cluster))?;
-    certs::issue_client(&certs_dir, "admin", &[], DAYS)?;
+    match &earlier {
+        Some(earlier) => earlier.copy_certs(&certs_dir, cluster)?,
+        None => drop(certs::new(&certs_dir, Some(cluster))?),
+    }
+    if !certs_dir.join("admin").exists() {
+        certs::issue_client(&certs_dir, "admin", &[], DAYS)?;
+    }
     for (node, host) in (1..).filter_map(NodeId::new).zip(&hosts) {
         let names = [host.as_str(), "localhost", "127.0.0.1"].map(str::to_owned);
-        let names: Vec<_> = BTreeSet::from(names).into_iter().collect();
+        let replaced = earlier.as_ref().filter(|it| it.has_place_of(node));
+        let names = names.into_iter().chain(replaced.iter().flat_map(|it| it.host(node).names()));
+        let names: Vec<_> = BTreeSet::from_iter(names).into_iter().collect();
         certs::issue_node(&certs_dir, node, None, &names, DAYS)?;
         let (dir, own) =
             (args.dir.join(args.folder_of(host)), certs_dir.join(format!("node-{node}")));
-        fs::create_dir_all(dir.join("tls")).map_err(|it| failed(&dir, &it))?;
-        for file in ["ca.crt", "tls.crt", "tls.key"] {
-            fs::copy(own.join(file), dir.join("tls").join(file)).map_err(|it| failed(&dir, &it))?;
+        let (tls, mut configuration) = (dir.join("tls"), args.configuration(cluster, &hosts, node));
+        fs::create_dir_all(&tls).map_err(|it| failed(&dir, &it))?;
+        fs::copy(own.join("ca.crt"), tls.join("ca.crt")).map_err(|it| failed(&dir, &it))?;
+        let mut access = ACCESS;
+        if let Some(earlier) = &earlier {
+            earlier.copy_trust(node, &tls)?;
+            configuration = earlier.host(node).configuration(&configuration, replaced.is_none());
+            access = &earlier.host(node).access;
         }
-        certs::write(&dir.join("loglogd.toml"), &args.configuration(cluster, &hosts, node), 0o644)?;
-        certs::write(&dir.join("access.toml"), ACCESS, 0o600)?;
+        for file in ["tls.crt", "tls.key"] {
+            fs::copy(own.join(file), tls.join(file)).map_err(|it| failed(&dir, &it))?;
+        }
+        certs::write(&dir.join("loglogd.toml"), &configuration, 0o644)?;
+        certs::write(&dir.join("access.toml"), access, 0o600)?;
         certs::write(&dir.join("install"), include_str!("install.sh"), 0o755)?;
         if args.second {
             certs::write(&dir.join("second"), "", 0o644)?;
@@ -137,7 +174,10 @@ pub(crate) async fn run(args: Args) -> Outcome {
         }
     }
     let mut output = Output::new();
-    after_change(output.line(args.next_steps(cluster, &hosts)).and_then(|()| output.flush()))
+    let has_tier = args.tier.is_some() || earlier.is_some_and(|it| it.serves_from_archive());
+    after_change(
+        output.line(args.next_steps(cluster, &hosts, has_tier)).and_then(|()| output.flush()),
+    )
 }
 
 fn failed(path: &Path, error: &std::io::Error) -> Stop {
@@ -162,6 +202,9 @@ impl Args {
         }
         if hosts.iter().any(|it| it.parse::<IpAddr>().is_ok_and(|it| it.is_unspecified())) {
             return usage("name the addresses at which others reach the hosts, not 0.0.0.0 or ::");
+        }
+        if self.tier.is_some() && !(self.kafka || self.streams) {
+            return usage("--tier is for topics and streams: add --kafka or --streams");
         }
         let Some(url) = &self.archive else { return Ok(()) };
         let is_plain = |it: char| it.is_alphanumeric() || "/._-".contains(it);
@@ -227,7 +270,7 @@ impl Args {
             text += &format!("\n[kafka]\nlisten = \"{all}:{kafka}\"\n");
         }
         let mut defaults = Vec::from_iter(self.retention.map(|it| format!("retention.ms={it}")));
-        if let Some(millis) = self.tier {
+        if let Some(millis) = self.tier.filter(|_| self.kafka) {
             defaults.push("remote.storage.enable=true".to_owned());
             defaults.push(format!("local.retention.ms={millis}"));
         }
@@ -237,23 +280,27 @@ impl Args {
         if self.streams {
             text += &format!("\n[streams]\nlisten = \"{all}:{streams}\"\n");
         }
+        if let Some(millis) = self.tier.filter(|_| self.streams) {
+            let age = Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX).max(1000));
+            text += &format!("local_age = \"{}\"\n", loglog::units::format_duration(age));
+        }
         if let Some(url) = &self.archive {
             // A string of JSON is one of TOML, too.
             text += &format!("\n[archive]\nurl = {}\n", serde_json::json!(url));
         }
         if self.tier.is_some() {
-            text += "serve = true\n";
+            text += "serve = true\nkeep = \"7 d\"\n";
         }
         text
     }
 
-    fn next_steps(&self, cluster: ClusterId, hosts: &[String]) -> String {
+    fn next_steps(&self, cluster: ClusterId, hosts: &[String], has_tier: bool) -> String {
         let dir = self.dir.display();
         let install = |host: &String| {
-            let flag = match (self.restore.is_some() && *host == hosts[0], self.tier) {
+            let flag = match (self.restore.is_some() && *host == hosts[0], has_tier) {
                 (false, _) => "",
-                (true, None) => " --restore",
-                (true, Some(_)) => " --restore --from hold",
+                (true, false) => " --restore",
+                (true, true) => " --restore --from hold",
             };
             let folder = self.folder_of(host);
             format!(
@@ -264,8 +311,9 @@ impl Args {
         let port = if self.second { format!(":{}", self.ports().client) } else { String::new() };
         let endpoints: Vec<_> = hosts.iter().map(|it| in_address(it) + &port).collect();
         let unlimited = match self.kafka && self.retention.or(self.tier).is_none() {
-            true => UNLIMITED,
-            false => "",
+            true if self.like.is_none() => UNLIMITED,
+            _ if self.like.is_some() => KEPT,
+            _ => "",
         };
         format!(
             "{dir} has the files of cluster {cluster}. Keep it, and keep it secret: it has the keys.\n\n\

@@ -111,7 +111,17 @@ fn spans(rows: Vec<&mut Row>) -> Vec<Span<'_>> {
 
 impl Span<'_> {
     async fn load(self, log: &Client, is_sound: IsSound) -> Result<(), ReadError> {
-        let bytes = read(log, self.range.clone()).await?;
+        let bytes = match read(log, self.range.clone()).await {
+            // An archive may have let the bytes between two batches go.
+            Err(Error::Trimmed { .. }) if self.rows.len() > 1 => {
+                for (range, row) in self.rows {
+                    let alone = Span { range: range.clone(), rows: vec![(range, row)] };
+                    Box::pin(alone.load(log, is_sound)).await?;
+                }
+                return Ok(());
+            }
+            bytes => bytes?,
+        };
         // A slice keeps the whole read in memory, and only the batches are counted.
         let is_dense =
             self.rows.iter().map(|(_, row)| row.body.len()).sum::<usize>() > bytes.len() / 8 * 7;

@@ -27,6 +27,8 @@ const LOOSE: u8 = b'L';
 pub struct Sequences {
     all: BTreeMap<SequenceId, Sequence>,
     loose_memory: usize,
+    /// Of the bodies that have died since the state was loaded.
+    deleted_bytes: u64,
     /// Those whose `is_changed` is set.
     changed: VecDeque<SequenceId>,
     books: Books,
@@ -284,11 +286,17 @@ impl Sequences {
         self.loose_memory
     }
 
+    pub const fn deleted_bytes(&self) -> u64 {
+        self.deleted_bytes
+    }
+
     /// Does nothing if there is no such sequence.
     fn change(&mut self, id: SequenceId, change: impl FnOnce(&mut Sequence, &mut Books)) {
         let Some(sequence) = self.all.get_mut(&id) else { return };
         self.loose_memory -= sequence.loose_memory;
+        let before = sequence.body_bytes();
         change(sequence, &mut self.books);
+        self.deleted_bytes += before.saturating_sub(sequence.body_bytes());
         self.loose_memory += sequence.loose_memory;
         if !std::mem::replace(&mut sequence.is_changed, true) {
             self.changed.push_back(id);

@@ -5,9 +5,13 @@ use std::convert::Infallible;
 use std::ops::Range;
 use std::time::Duration;
 
-use loglog_client::{Client, Offset};
+use futures_util::future::join_all;
+use loglog_client::{Client, Error, Length, Offset};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
+
+use super::plan::Archived;
+use crate::needs::joined;
 
 const POLL: Duration = Duration::from_millis(250);
 /// Between two listings, since each one of a bucket costs money.
@@ -18,6 +22,13 @@ const AUDIT_INTERVAL: Duration = Duration::from_secs(30);
 const PATIENCE: Duration = Duration::from_secs(15);
 /// About what one page of a listing covers: a thousand segments of the default size.
 const PAGE_BYTES: u64 = 64 << 30;
+/// So many ranges of about this size are read back at once. Consumers keep the other downloads.
+const CHECKS_MAX: usize = 8;
+const CHECK_BYTES: Length = Length::new(2 << 20);
+/// A check that fails so often counts as damage. Each attempt waits for the store's retries.
+const FAILURES_MAX: u32 = 3;
+/// The headers of entries, and the cluster's own entries, lie between the blocks of one copy.
+const CHECK_GAP: Length = Length::new(4 << 10);
 
 /// What the last round needs of the archive.
 #[derive(Clone, Debug, Default)]
@@ -27,6 +38,10 @@ pub(super) struct Needs {
     pub(super) hold: u64,
     /// Whether the hold waits for the archiver.
     pub(super) waits: bool,
+    /// Whether the disks fill up meanwhile.
+    pub(super) is_pressed: bool,
+    /// What must be read back before the hold passes it, in order.
+    pub(super) unchecked: Vec<Range<Offset>>,
 }
 
 #[derive(Default)]
@@ -37,6 +52,12 @@ struct State {
     needs: Needs,
     /// What the archive has behind its last hole.
     newest: Range<u64>,
+    /// What was read back with sound CRCs, in order.
+    checked: Vec<Range<Offset>>,
+    /// Where the last range ends that could not be read back.
+    unsound_end: u64,
+    /// Where the oldest range begins whose check fails while listings succeed, and how often it has.
+    failing: Option<(Offset, u32)>,
     audit: Option<Audit>,
     /// Whether a read has failed since the last audit began.
     is_doubted: bool,
@@ -121,27 +142,115 @@ impl State {
     }
 }
 
+impl State {
+    /// The next ranges to read back. Neighbours share a read.
+    fn next_checks(&self) -> Vec<Range<Offset>> {
+        let mut due = Vec::<Range<Offset>>::new();
+        let rest = |it: &Range<Offset>| {
+            let next = self.checked.get(self.checked.partition_point(|done| done.end <= it.start));
+            let start =
+                next.filter(|done| done.start <= it.start).map_or(it.start, |done| done.end);
+            (it.start.get() >= self.unsound_end && start < it.end).then_some(start..it.end)
+        };
+        for range in self.needs.unchecked.iter().filter_map(rest) {
+            let is_full = due.len() == CHECKS_MAX;
+            match due.last_mut() {
+                Some(last)
+                    if (last.start..=last.end + CHECK_GAP).contains(&range.start)
+                        && last.end - last.start < CHECK_BYTES =>
+                {
+                    last.end = last.end.max(range.end);
+                }
+                // The next call finds its rest.
+                Some(last) if range.start < last.end => {}
+                _ if is_full => break,
+                _ => due.push(range),
+            }
+        }
+        due
+    }
+
+    /// A check that succeeds says where its last entry ends.
+    fn note_check(&mut self, range: Range<Offset>, outcome: Result<Offset, Error>) {
+        let is_listed = self.error.is_none() && !self.is_late();
+        match outcome {
+            Ok(end) => {
+                self.checked.retain(|it| it.end.get() > self.needs.hold);
+                self.checked.push(range.start..end);
+                self.checked = joined(std::mem::take(&mut self.checked));
+                self.failing.take_if(|(start, _)| (range.start..end).contains(start));
+            }
+            // The listings tell of a store that fails. One object that fails alone is not sound.
+            Err(error) if error.is_retryable() && !(is_listed && self.keeps_failing(&range)) => {
+                self.has_answered = false;
+                self.failing.take_if(|_| !is_listed);
+            }
+            Err(_) => self.unsound_end = self.unsound_end.max(range.end.get()),
+        }
+    }
+
+    /// Counts the failures of the oldest range that fails.
+    fn keeps_failing(&mut self, range: &Range<Offset>) -> bool {
+        let passed = self.unsound_end.max(self.needs.hold);
+        self.failing.take_if(|(start, _)| start.get() < passed || range.start < *start);
+        let (start, failures) = self.failing.get_or_insert((range.start, 0));
+        *failures += u32::from(*start == range.start);
+        *start == range.start && *failures >= FAILURES_MAX
+    }
+}
+
 impl ArchiveWatch {
     pub(super) async fn run(&self, log: &Client) -> Infallible {
         if !log.has_archive() {
             return std::future::pending().await;
         }
+        tokio::select! {
+            never = self.keep_listing(log) => never,
+            never = self.keep_checking(log) => never,
+        }
+    }
+
+    async fn keep_checking(&self, log: &Client) -> Infallible {
+        loop {
+            let due = self.0.lock().next_checks();
+            let outcomes = join_all(due.iter().map(|it| log.check_archived(it.clone()))).await;
+            let rests = outcomes.iter().all(Result::is_err);
+            due.into_iter()
+                .zip(outcomes)
+                .for_each(|(range, it)| self.0.lock().note_check(range, it));
+            if rests {
+                sleep(POLL).await;
+            }
+        }
+    }
+
+    async fn keep_listing(&self, log: &Client) -> Infallible {
         loop {
             sleep(POLL).await;
             let due = self.0.lock().begin_listing();
             let Some((from, alone)) = due else { continue };
             let listed = log.list_archive(Offset::new(from)).await;
             self.0.lock().note(listed, alone);
-            sleep(LISTING_INTERVAL).await;
+            let is_pressed = self.0.lock().needs.is_pressed;
+            sleep(if is_pressed { LISTING_INTERVAL / 10 } else { LISTING_INTERVAL }).await;
         }
     }
 
-    /// Returns what the archive has behind its last hole, as far as that is known.
-    pub(super) fn want(&self, needs: Needs) -> Range<u64> {
+    pub(super) fn want(&self, needs: Needs) {
         let state = &mut *self.0.lock();
         state.needs = needs;
         state.drop_useless_audit();
-        state.newest.clone()
+    }
+
+    /// Only the gateway that `cleans` reads anything back.
+    pub(super) fn known(&self, cleans: bool) -> Archived {
+        let state = self.0.lock();
+        let start = state.newest.start.max(state.unsound_end);
+        Archived {
+            listed: Offset::new(start)..Offset::new(state.newest.end),
+            checked: cleans.then(|| state.checked.clone()),
+            is_failing: state.error.is_some() || state.is_late(),
+        }
     }
 
     pub(super) fn doubt(&self) {
@@ -180,6 +289,40 @@ impl ArchiveWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn wanting(unchecked: &[Range<u64>]) -> State {
+        let unchecked = unchecked.iter().map(|it| Offset::new(it.start)..Offset::new(it.end));
+        State {
+            needs: Needs { unchecked: unchecked.collect(), ..Needs::default() },
+            ..State::default()
+        }
+    }
+
+    #[test]
+    fn wide_extents_that_overlap_are_read_once() {
+        let extents: Vec<_> = (0..50).map(|it| it << 20..(it + 30) << 20).collect();
+        let (mut state, mut read) = (wanting(&extents), 0);
+        while let due @ [_, ..] = &state.next_checks()[..] {
+            for range in due {
+                read += (range.end - range.start).get();
+                state.note_check(range.clone(), Ok(range.end));
+            }
+        }
+        assert_eq!((read, state.checked), (79 << 20, vec![Offset::ZERO..Offset::new(79 << 20)]));
+    }
+
+    #[test]
+    fn an_object_that_fails_alone_is_unsound_and_a_store_that_is_down_is_not() {
+        let unsound_end_with = |error: Option<String>| {
+            let mut state = State { error, ..wanting(&[100..200, 1 << 30..2 << 30]) };
+            for _ in 0..FAILURES_MAX {
+                let late = Error::TimedOut { after: PATIENCE, last: None };
+                state.note_check(state.next_checks().remove(0), Err(late));
+            }
+            state.unsound_end
+        };
+        assert_eq!([None, Some("down".to_owned())].map(unsound_end_with), [200, 0]);
+    }
 
     #[test]
     fn an_audit_misses_only_what_the_nodes_lack_too() {

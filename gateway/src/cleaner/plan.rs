@@ -4,12 +4,15 @@
 //!
 //! Source: docs/internals/cleaner.md#the-policy.
 
+mod tier;
+
 use std::ops::Range;
 
 use loglog_client::checkpoint::Checkpoint;
 use loglog_client::{HeldCursor, Holds, Length, Offset};
 use loglog_proto::versions::CLAIMS;
 
+pub(super) use self::tier::Archived;
 use super::budget::{Budget, Purpose};
 use super::pace::{Pace, Profile};
 use super::sizes::Sizes;
@@ -29,6 +32,8 @@ pub(super) struct Piece {
     /// `None` for a sum of many blocks, and for the checkpoint, which is copied by writing another.
     pub(super) place: Option<Place>,
     pub(super) stay: Stay,
+    /// Whether it leaves the nodes only as a copy, in a block that contains its bodies.
+    pub(super) needs_packing: bool,
 }
 
 /// For how long the nodes must keep a piece that is live.
@@ -38,6 +43,8 @@ pub(super) enum Stay {
     Always,
     /// Until the nodes' retention waits for it, and the archive has it.
     UntilOverdue,
+    /// The same, or until live data takes too much of the disks.
+    UntilPressed,
     /// Only until the archive has it.
     UntilArchived,
 }
@@ -45,7 +52,8 @@ pub(super) enum Stay {
 impl Piece {
     /// So many bytes, anywhere from `start` on.
     pub(super) const fn anywhere_from(start: Offset, bytes: u64) -> Self {
-        Self { extent: start..Offset::new(u64::MAX), bytes, place: None, stay: Stay::Always }
+        let extent = start..Offset::new(u64::MAX);
+        Self { extent, bytes, place: None, stay: Stay::Always, needs_packing: false }
     }
 }
 
@@ -89,8 +97,9 @@ pub(super) struct Facts {
     /// Where the last segment within the reach of copies ends, or 0. A large batch can stretch it
     /// far beyond its limit.
     pub(super) last_segment_end: Offset,
-    /// What the archive has behind its last hole.
-    pub(super) archived: Range<Offset>,
+    pub(super) archived: Archived,
+    /// What has died since the checkpoint, if an archive may keep it until the next one.
+    pub(super) deleted_bytes: u64,
     /// What lies before this offset was appended over a day ago.
     pub(super) day_ago: Offset,
     pub(super) wished: Wished,
@@ -125,6 +134,10 @@ pub(super) struct Plan {
     /// While the cleaner is behind: the [share](Pace::share) of producers. Merging and compaction
     /// then wait.
     pub(super) share: Option<f64>,
+    /// Whether any piece behind the hold may leave the nodes.
+    pub(super) uses_archive: bool,
+    /// The extents of those that only lack the check of the archive's copy, oldest first.
+    pub(super) unchecked: Vec<Range<Offset>>,
     /// Whether copying the live bytes would free enough.
     pub(super) has_gain: bool,
 }
@@ -163,40 +176,26 @@ impl Facts {
         self.usable_checkpoint().map_or(0, |it| it.bytes)
     }
 
-    /// Whether the nodes' retention would have trimmed all before `end`.
-    fn is_overdue(&self, end: Offset) -> bool {
-        self.holds.retention_start > self.holds.start && end <= self.holds.retention_start
-    }
-
-    /// Whether the archive's copy of a piece would be enough.
-    fn may_leave(&self, piece: &Piece) -> bool {
-        match piece.stay {
-            Stay::Always => false,
-            Stay::UntilOverdue => self.is_overdue(piece.extent.end),
-            Stay::UntilArchived => true,
-        }
-    }
-
     /// The hold follows only from applied entries and a whole checkpoint (rule 2).
     fn take_stock(&self, mut pieces: Vec<Piece>) -> Plan {
-        let Self { sizes, holds, held, archived, .. } = self;
+        let Self { sizes, holds, held, .. } = self;
         let replay_from = self.usable_checkpoint().map_or(held.hold, |it| it.replay_from);
         pieces.push(Piece::anywhere_from(replay_from, self.checkpoint_bytes()));
         let on_nodes_only =
             pieces.iter().filter(|it| it.stay == Stay::Always && it.extent.end > held.hold);
         let hold_max = on_nodes_only.map(|it| it.extent.start.max(held.hold)).min();
-        pieces.retain(|piece @ Piece { extent, .. }| {
-            let is_archived = archived.start <= extent.start && extent.end <= archived.end;
-            extent.end > held.hold && !(is_archived && self.may_leave(piece))
-        });
+        pieces.retain(|it| it.extent.end > held.hold);
         pieces.sort_by_key(|it| it.extent.start);
+        let budget = Budget::of(holds, &held.name, *sizes, self.checkpoint_bytes());
+        self.choose_leaving(&mut pieces, budget);
+        let uses_archive = pieces.iter().any(Piece::is_leaving);
+        let unchecked = self.drop_archived(&mut pieces);
         let oldest = pieces.first().map_or(self.applied, |it| it.extent.start.min(self.applied));
         let hold = oldest.max(held.hold);
         assert!(hold_max.is_none_or(|max| hold <= max), "the hold passes a live byte");
 
         let live = pieces.iter().map(|it| it.bytes).sum::<u64>() + self.loose_bytes;
         let all_live = self.others().fold(live, |sum, it| sum.saturating_add(it.live_bytes));
-        let budget = Budget::of(holds, &held.name, *sizes, self.checkpoint_bytes());
         let reach = (holds.start + Length::new(sizes.ahead())).max(self.last_segment_end);
         Plan {
             pieces,
@@ -206,6 +205,8 @@ impl Facts {
             all_live,
             dead: (holds.end - holds.start).get().saturating_sub(all_live),
             budget,
+            uses_archive,
+            unchecked,
             pace: self.pace(all_live, self.capacity(self.free_bytes(all_live, budget), budget)),
             copy_limit: reach.min(holds.end.saturating_back(Length::new(sizes.margin()))),
             ..Plan::default()
@@ -270,6 +271,7 @@ impl Facts {
             (!is_paced).then(|| at_once(self.cheap_end(plan).min(plan.copy_limit))),
             Some(at_once(self.overdue_end(plan))),
             Some(at_once(for_wish)),
+            Some(at_once(plan.packing_end())),
         ];
         let wanted = wanted.into_iter().flatten().filter(|it| it.before > plan.hold);
         plan.copies = wanted.fold(Copies::default(), |all, it| Copies {
@@ -280,7 +282,8 @@ impl Facts {
         let free = Some(self.free_bytes(plan.all_live, plan.budget)).filter(|it| *it > 0);
         let room =
             free.unwrap_or(holds.free_bytes).saturating_sub(plan.budget.left_by(Purpose::Data));
-        plan.share = plan.pace.share(&dense, room);
+        let shares = [plan.pace.share(&dense, room), plan.share_beside_tier(length, room)];
+        plan.share = shares.into_iter().flatten().reduce(f64::min);
         plan.has_gain = even.has_gain();
     }
 
@@ -337,8 +340,9 @@ impl Facts {
         let reach = (holds.start + Length::new(sizes.ahead())).max(self.last_segment_end);
         let end = reach.min(holds.retention_start);
         // What lies before `archived` never gets there, unless it is copied.
-        let waits_for_archive =
-            |it: &Piece| self.may_leave(it) && archived.start <= it.extent.start;
+        let waits_for_archive = |it: &Piece| {
+            it.is_leaving() && !it.needs_packing && archived.listed.start <= it.extent.start
+        };
         let mut overdue = plan.pieces.iter().take_while(|it| it.extent.start < end);
         if end <= holds.start || overdue.any(waits_for_archive) {
             Offset::ZERO
@@ -357,7 +361,7 @@ impl Facts {
         let Saved { checkpoint: Checkpoint { at, first }, bytes, replay_from, .. } = saved;
         // Otherwise the services' checkpoints would cause each other.
         let since = self.holds.end.get().saturating_sub(at.get());
-        let distance = since.saturating_sub(saved.checkpoint_bytes_since);
+        let distance = since.saturating_sub(saved.checkpoint_bytes_since).max(self.deleted_bytes);
         let is_due = distance >= self.sizes.checkpoint_distance(plan.pace.thinned(bytes))
             || replay_from < plan.copies.before.max(self.wished.checkpoint);
         let fits = plan.budget.allows(Purpose::Freeing, self.holds.end + Length::new(bytes));

@@ -24,6 +24,8 @@ pub(super) type Place = (SequenceId, i64);
 /// How much of a topic the nodes must keep once the archive has it. The default is all.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LocalLimits {
+    /// Whether it has asked for the tier. If not, its rows only leave for the nodes' retention.
+    pub is_tiered: bool,
     /// The rows that were appended from this offset on.
     pub appended_from: u64,
     /// The newest so many bytes of each sequence.
@@ -54,13 +56,19 @@ pub(super) struct Scope<'a> {
 }
 
 impl Scope<'_> {
-    fn stay_of(&self, sequences: &Sequences, Part { id, last, .. }: &Part) -> Stay {
-        let Some(limits) = self.archivable.get(&id.topic) else { return Stay::Always };
-        let sequence = Some(id).filter(|_| *limits != LocalLimits::default());
-        match sequence.and_then(|id| limits.are_passed(sequences.get(*id)?, *last)) {
-            Some(true) => Stay::UntilArchived,
-            _ => Stay::UntilOverdue,
+    fn piece_of(&self, sequences: &Sequences, Part { extent, bytes, id, last }: Part) -> Piece {
+        let (mut stay, mut needs_packing) = (Stay::Always, false);
+        match (self.archivable.get(&id.topic), sequences.get(id)) {
+            (Some(limits), Some(sequence)) if limits.is_tiered => {
+                let are_passed = limits.are_passed(sequence, last) == Some(true);
+                stay = if are_passed { Stay::UntilArchived } else { Stay::UntilPressed };
+                let block = sequence.blocks(last).next();
+                needs_packing = block.is_some_and(|it| it.summary.oldest_pointer.is_some());
+            }
+            (Some(_), _) => stay = Stay::UntilOverdue,
+            (None, _) => {}
         }
+        Piece { extent, bytes, place: Some((id, last)), stay, needs_packing }
     }
 }
 
@@ -71,6 +79,8 @@ pub(super) struct Survey {
     pub(super) inline_bytes: u64,
     /// See [`Outline::moved_bytes`].
     pub(super) moved_bytes: u64,
+    /// See [`Sequences::deleted_bytes`].
+    pub(super) deleted_bytes: u64,
     /// Where the oldest live byte lies, perhaps before the hold, and its sequence.
     pub(super) oldest: Option<(Offset, SequenceId)>,
     /// Sequences to gather, and whether even their last rows, which fill no block.
@@ -90,6 +100,7 @@ impl Survey {
         let mut survey = Self {
             is_crowded: sequences.loose_memory() >= sizes.loose() / 2 * 3,
             oldest: sequences.oldest_block(),
+            deleted_bytes: sequences.deleted_bytes(),
             ..Self::default()
         };
         survey.add_blocks(sequences, scope);
@@ -123,12 +134,7 @@ impl Survey {
             count < BLOCKS_MAX && bytes < 2 * scope.sizes.round()
         });
         self.moved_bytes = moved_bytes;
-        self.pieces.extend(parts.into_iter().map(|part| Piece {
-            stay: scope.stay_of(sequences, &part),
-            extent: part.extent,
-            bytes: part.bytes,
-            place: Some((part.id, part.last)),
-        }));
+        self.pieces.extend(parts.into_iter().map(|part| scope.piece_of(sequences, part)));
         self.pieces
             .extend(rest.into_iter().map(|(start, bytes)| Piece::anywhere_from(start, bytes)));
     }
@@ -140,8 +146,13 @@ impl Survey {
         if let Some((first, extent)) = sequence.loose_pointers() {
             let extent = Offset::new(extent.start)..Offset::new(extent.end);
             self.oldest = self.oldest.into_iter().chain([(extent.start, id)]).min();
-            let stay = scope.archivable.get(&id.topic).map_or(Stay::Always, |_| Stay::UntilOverdue);
-            self.pieces.push(Piece { extent, bytes, place: Some((id, first)), stay });
+            let stay = match scope.archivable.get(&id.topic) {
+                Some(limits) if limits.is_tiered => Stay::UntilPressed,
+                Some(_) => Stay::UntilOverdue,
+                None => Stay::Always,
+            };
+            let (place, needs_packing) = (Some((id, first)), stay == Stay::UntilPressed);
+            self.pieces.push(Piece { extent, bytes, place, stay, needs_packing });
         }
         if sequence.loose_bytes() >= scope.sizes.block() as u64 {
             self.loose.push((id, false));

@@ -10,6 +10,8 @@ use super::sizes::Sizes;
 
 /// If the lowest hold has not moved for so long, waiting for it gains producers nothing.
 const STALL: Duration = Duration::from_secs(2);
+/// The same while it waits for an archive that works. It then moves once for each upload and check.
+const STALL_BESIDE_TIER: Duration = Duration::from_secs(15);
 
 /// It counts all bytes of the log that no cleaner has written, so all gateways share the allowance.
 #[derive(Clone, Copy, Debug, Default)]
@@ -18,6 +20,7 @@ pub(super) struct Throttle {
     front: Option<(Offset, Option<Instant>)>,
     /// Producers wait once so many bytes are produced.
     produced_max: Option<u64>,
+    pub(super) awaits_archive: bool,
 }
 
 impl Throttle {
@@ -40,7 +43,8 @@ impl Throttle {
     }
 
     pub(super) fn is_active(&self) -> bool {
-        let is_moving = || self.front.and_then(|it| it.1).is_some_and(|at| at.elapsed() < STALL);
+        let stall = if self.awaits_archive { STALL_BESIDE_TIER } else { STALL };
+        let is_moving = || self.front.and_then(|it| it.1).is_some_and(|at| at.elapsed() < stall);
         self.produced_max.is_some() && is_moving()
     }
 
@@ -69,5 +73,9 @@ mod tests {
         assert_eq!(limit(2100, Some(0.25), 1200), Some(1300));
         tokio::time::advance(STALL).await;
         assert_eq!(limit(2100, Some(0.25), 1300), None);
+        throttle.awaits_archive = true;
+        assert!(throttle.is_active());
+        tokio::time::advance(STALL_BESIDE_TIER).await;
+        assert!(!throttle.is_active());
     }
 }

@@ -87,6 +87,7 @@ fn loss(report: &Report) -> Option<Trouble> {
         name,
         format!("the archive has lost data of {name} that the nodes no longer have"),
         "put its objects back from a copy or from the bucket's old versions, and check the \
-         bucket's lifecycle rules. To give the data up instead, delete it or lower its retention",
+         bucket's lifecycle rules. To give the data up instead, delete it with --purge or \
+         lower its retention",
     ))
 }

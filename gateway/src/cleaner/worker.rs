@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::archive::Needs;
 use super::idle::Idle;
 use super::obstacles::{NOT_FREED, Obstacles, is_stuck};
-use super::plan::{Facts, Plan, Saved, Stay, Wished, plan};
+use super::plan::{Facts, Plan, Saved, Wished, plan};
 use super::sizes::Sizes;
 use super::survey::{self, Place, Scope, Survey};
 use super::{Cleaner, Purpose, Report, Setback, Tenant, Wish, jobs};
@@ -38,6 +38,8 @@ struct Worker<S: Tenant> {
     trimmer: Trimmer,
     /// The newest whole checkpoint that it knows, and its size or 0.
     checkpoint: Option<(Checkpoint, u64)>,
+    /// Where that checkpoint's state lies, and the bytes that had died when this gateway learnt of it.
+    deleted_before: (Option<Offset>, u64),
     hold_saved: Instant,
     patience: Duration,
     /// Since when this gateway waits for another's work, and the last signs of that.
@@ -83,6 +85,7 @@ async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> I
         jobs: S::Jobs::default(),
         trimmer: Trimmer::default(),
         checkpoint: None,
+        deleted_before: (None, 0),
         hold_saved: Instant::now(),
         patience: Duration::from_millis(rand::random_range(PATIENCE_MS)),
         takeover: None,
@@ -194,6 +197,10 @@ impl<S: Tenant> Worker<S> {
             cleaner.report.lock().obstacles.retain(|_| trims || writes || is_stuck);
             return Ok(false);
         }
+        if look.facts.archived.checked.is_none() && plan.uses_archive {
+            // This gateway has just taken over, and its plan has trusted the archive's listing.
+            return Ok(true);
+        }
 
         // Neither may keep the other from its turn: on full disks the nodes take only some writes.
         let Self { trimmer, hold_saved, .. } = self;
@@ -259,13 +266,9 @@ impl<S: Tenant> Worker<S> {
             service.sequences(|it| (Survey::of(it, &scope), survey::topic_in(it, &missing)));
         self.small_from = survey.small_from;
         let alone = survey.oldest.map(|(oldest, _)| oldest.get()..holds.start.get());
-        let mut leaving = survey.pieces.iter().filter(|it| it.stay == Stay::UntilArchived);
-        let archived = cleaner.archive.want(Needs {
-            alone: alone.filter(|it| !it.is_empty()),
-            hold: held.hold.get(),
-            waits: (holds.retention_start > held.hold && !archivable.is_empty())
-                || leaving.any(|it| it.extent.end > held.hold),
-        });
+        let awaits_retention = holds.retention_start > held.hold && !archivable.is_empty();
+        let archived = cleaner.archive.known(self.cleans());
+        let deleted_bytes = self.deleted_since_checkpoint(survey.deleted_bytes);
         let saved = self.saved();
         let reach = holds.start + Length::new(sizes.ahead() - 1);
         let last = if held.hold > reach { end_of_segment(cleaner, reach).await? } else { None };
@@ -278,14 +281,32 @@ impl<S: Tenant> Worker<S> {
             loose_bytes: survey.inline_bytes,
             moved_bytes: survey.moved_bytes,
             last_segment_end: last.unwrap_or_default(),
-            archived: Offset::new(archived.start)..Offset::new(archived.end),
+            archived,
+            deleted_bytes,
             day_ago: self.day_ago(&holds).await,
             wished: self.wished(),
             holds,
             held,
         };
         let plan = plan(&facts, std::mem::take(&mut survey.pieces));
+        cleaner.archive.want(Needs {
+            alone: alone.filter(|it| !it.is_empty()),
+            hold: facts.held.hold.get(),
+            waits: awaits_retention || plan.uses_archive,
+            is_pressed: plan.uses_archive && plan.share.is_some(),
+            unchecked: plan.unchecked.clone(),
+        });
         Ok(Some(Look { facts, survey, plan, lost_in_archive }))
+    }
+
+    /// What has died since the newest checkpoint, of so many `deleted` bytes in all. An archive keeps
+    /// that, so without one it is 0.
+    fn deleted_since_checkpoint(&mut self, deleted: u64) -> u64 {
+        let at = self.checkpoint.map(|(it, _)| it.at);
+        if self.deleted_before.0 != at {
+            self.deleted_before = (at, deleted);
+        }
+        if self.service.cleaner().log.has_archive() { deleted - self.deleted_before.1 } else { 0 }
     }
 
     fn saved(&self) -> Option<Saved> {
@@ -389,6 +410,7 @@ impl<S: Tenant> Worker<S> {
             self.copied_at.is_some_and(|at| at.elapsed() < sizes.scaled(COST_TOLD_FOR));
         let produced = cleaner.observed.lock().produced_bytes;
         let report = &mut *cleaner.report.lock();
+        report.throttle.awaits_archive = plan.uses_archive && !facts.archived.is_failing;
         report.throttle.update(plan.front, plan.share, produced, *sizes);
         let obstacles = std::mem::take(&mut report.obstacles);
         *report = Report {
@@ -414,12 +436,18 @@ impl<S: Tenant> Worker<S> {
         report.clone()
     }
 
-    /// Whether this gateway has written the last block or checkpoint, or has waited long enough for
-    /// the one that has.
+    /// Whether this gateway has written the last block or checkpoint, or an operator has asked it.
+    fn cleans(&self) -> bool {
+        let cleaner = self.service.cleaner();
+        let work_at = cleaner.observed.lock().work_at;
+        work_at <= *cleaner.own_work_end.lock() || !self.wishes.is_empty()
+    }
+
+    /// Whether this gateway cleans, or has waited long enough for the one that does.
     fn may_work(&mut self, is_due: bool, look: &Look) -> bool {
         let cleaner = self.service.cleaner();
         let work_at = cleaner.observed.lock().work_at;
-        if work_at <= *cleaner.own_work_end.lock() || !self.wishes.is_empty() {
+        if self.cleans() {
             self.takeover = None;
             return true;
         }

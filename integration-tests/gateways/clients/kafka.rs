@@ -9,7 +9,6 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::Request;
 use loglog_platform::Socket;
-use rand::Rng;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
 
@@ -89,7 +88,7 @@ impl Link {
     async fn open(&mut self) -> Option<Socket> {
         self.at = match self.target {
             Target::Only(id) => id,
-            _ => self.caller.chance.random_range(1..=daemons::COUNT),
+            _ => self.caller.any_daemon(),
         };
         let mut socket = connect(self.at).await?;
         let (key_type, key) = match self.target {

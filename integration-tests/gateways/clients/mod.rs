@@ -28,6 +28,10 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
+    pub(crate) fn any_daemon(&mut self) -> u32 {
+        self.chance.random_range(1..=self.model.daemons)
+    }
+
     /// For one more connection of this client.
     pub(crate) fn fork(&mut self) -> Self {
         Self {

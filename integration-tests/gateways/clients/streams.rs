@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use super::Caller;
 use super::http::{Question, text_of};
-use crate::daemons::{self, HTTP_PORT};
+use crate::daemons::HTTP_PORT;
 use crate::model::{Checked, Stream, require, value};
 
 const BACKOFF: Duration = Duration::from_millis(200);
@@ -30,7 +30,7 @@ async fn insist(
     expected: &[u16],
 ) -> Checked<Response<Bytes>> {
     loop {
-        let id = only.unwrap_or_else(|| caller.chance.random_range(1..=daemons::COUNT));
+        let id = only.unwrap_or_else(|| caller.any_daemon());
         if let Some(answer) = question.ask(id, HTTP_PORT).await {
             let (Question { method, path, .. }, status) = (question, answer.status());
             if expected.contains(&status.as_u16()) {

@@ -1,5 +1,6 @@
 //! What happens in a run.
 
+mod expiry;
 mod pace;
 mod space;
 mod storm;
@@ -21,6 +22,8 @@ pub(crate) enum Story {
     Storm,
     /// A storm in which most of the cold topic lies in the archive alone
     Tier,
+    /// The archive expires through all kinds of faults, beside a second archiver and a restored log
+    Expiry,
     /// Daemons stand still in turn, while the others copy and trim
     Thaw,
     /// A pass of compaction is due on a disk that is three quarters full
@@ -45,6 +48,7 @@ impl Story {
         match self {
             Self::Storm => storm::tell(world, time).await,
             Self::Tier => storm::tier(world, time).await,
+            Self::Expiry => expiry::tell(world, time).await,
             Self::Thaw => thaw::tell(world, time).await,
             Self::Compaction => space::compaction(world).await,
             Self::ColdData => space::cold_data(world).await,

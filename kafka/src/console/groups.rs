@@ -8,6 +8,7 @@ use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use serde_json::{Value, json};
 
+use super::cuts::{self, Moment};
 use super::{Asked, Found, no_topic};
 use crate::requests::list_offsets::offset_at;
 use crate::state::command::{ByTopic, Command, Membership, Position};
@@ -22,12 +23,16 @@ enum Target {
     Offset(i64),
     /// In milliseconds since 1970.
     Time(i64),
+    Cut(Moment),
 }
 
 impl FromStr for Target {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if let Some(moment) = text.strip_prefix("cut:") {
+            return moment.parse().map(Self::Cut);
+        }
         let target = match (text, text.strip_prefix('@')) {
             ("start", _) => Ok(Self::Offset(0)),
             ("end", _) => Ok(Self::Offset(i64::MAX)),
@@ -113,11 +118,18 @@ fn places(asked: &Asked<'_>, name: &str) -> Result<Vec<Place>, Refused> {
 pub(super) async fn reset(asked: &Asked<'_>) -> Found {
     let (name, target) = (permitted_name(asked, Right::Read)?, asked.question.required("to")?);
     check_empty(asked, &name)?;
-    let (mut moves, mut offsets) = (Vec::new(), ByTopic::new());
+    let (mut moves, mut offsets, mut cut) = (Vec::new(), ByTopic::new(), None);
     for Place { id, topic, partition, committed, start, end, .. } in places(asked, &name)? {
         let offset = match target {
             Target::Offset(offset) => offset.clamp(start, end),
             Target::Time(time) => offset_at(asked.asker(), id, start..end, time).await?,
+            Target::Cut(moment) => {
+                let (_, cut) = match &mut cut {
+                    Some(known) => known,
+                    none => none.insert(cuts::find(asked, Some(moment)).await?),
+                };
+                cut.position(asked.asker(), id).await?
+            }
         };
         let from = committed.unwrap_or(start).clamp(start, end);
         moves.push(json!({
@@ -128,6 +140,9 @@ pub(super) async fn reset(asked: &Asked<'_>) -> Found {
         offsets.push((topic, vec![(partition, position)]));
     }
     let mut answer = json!({ "name": name, "moves": moves });
+    if let Some((meant, cut)) = &cut {
+        answer["cut"] = cuts::summary(asked, *meant, cut);
+    }
     if !asked.is_dry_run()? {
         let told = |it: &Value| {
             format!("offset {} in partition {} of {}", it["to"], it["partition"], it["topic"])

@@ -2,6 +2,8 @@
 //!
 //! Source: docs/reference/admin-api.md.
 
+mod cuts;
+mod deleted;
 mod groups;
 mod records;
 mod topics;
@@ -28,8 +30,9 @@ use crate::store::replica::Replica;
 use crate::store::slices::{self, Walk};
 
 const ROUTES: &str = "this port serves Kafka's clients, GET /health/live, /health/ready, /metrics, \
-    /topics, /topic, /records, /groups, /group and /state, and POST /topics/create, /topics/set, \
-    /topics/delete, /groups/reset, /groups/delete, /groups/delete-offsets, /checkpoint and /clean";
+    /topics, /topics/deleted, /topic, /records, /cut, /groups, /group and /state, and POST \
+    /topics/create, /topics/set, /topics/delete, /topics/undelete, /topics/purge, /groups/reset, \
+    /groups/delete, /groups/delete-offsets, /checkpoint and /clean";
 
 /// What a row of a list costs beside its partitions and offsets, in the work of a slice.
 const ROW_WORK: usize = 20;
@@ -63,12 +66,16 @@ pub(crate) async fn answer(service: &Service, question: &Question) -> Answer {
     let found = match (question.is_change, question.path.as_str()) {
         (false, "/topics") => return topics::list(&ask().await?).await,
         (false, "/topic") => topics::describe(&ask().await?),
+        (false, "/topics/deleted") => deleted::list(&ask().await?),
+        (false, "/cut") => cuts::describe(&ask().await?).await,
         (false, "/records") => records::page(&ask().await?).await,
         (false, "/groups") => return groups::list(&ask().await?).await,
         (false, "/group") => groups::describe(&ask().await?),
         (true, "/topics/create") => topics::create(&ask().await?).await,
         (true, "/topics/set") => topics::set(&ask().await?).await,
         (true, "/topics/delete") => topics::delete(&ask().await?).await,
+        (true, "/topics/undelete") => deleted::undelete(&ask().await?).await,
+        (true, "/topics/purge") => deleted::purge(&ask().await?).await,
         (true, "/groups/reset") => groups::reset(&ask().await?).await,
         (true, "/groups/delete") => groups::delete(&ask().await?).await,
         (true, "/groups/delete-offsets") => groups::delete_offsets(&ask().await?).await,

@@ -26,12 +26,16 @@ pub(super) async fn list(asked: &Asked<'_>) -> Answer {
 }
 
 pub(super) fn describe(asked: &Asked<'_>) -> Found {
+    describe_named(asked, &asked.question.required::<String>("name")?)
+}
+
+pub(super) fn describe_named(asked: &Asked<'_>, name: &str) -> Found {
     let (traffic, before) =
         (&asked.service.metrics.traffic, asked.gateway.cleaner.archived_before());
-    let (name, replica) = (asked.question.required::<String>("name")?, asked.gateway.replica());
-    asked.question.caller.may_see_topic(&name)?;
-    let topic = replica.state.topics.get(&name).map_err(|_| no_topic(&name))?;
-    let mut described = json!(reports::topic(&replica, traffic, &name, topic, before));
+    let replica = asked.gateway.replica();
+    asked.question.caller.may_see_topic(name)?;
+    let topic = replica.state.topics.get(name).map_err(|_| no_topic(name))?;
+    let mut described = json!(reports::topic(&replica, traffic, name, topic, before));
     let ranges = topic.partition_ids().filter_map(|id| {
         let bounds = replica.bounds_of(id)?;
         Some(json!({ "partition": id.index, "start": bounds.start, "end": bounds.end }))
@@ -94,10 +98,11 @@ pub(super) async fn delete(asked: &Asked<'_>) -> Found {
     let name = asked.question.required::<String>("name")?;
     asked.question.caller.may_use(Right::Trim, Kind::Topic, &name)?;
     let mut described = describe(asked)?;
-    let id = asked.gateway.replica().state.topics.get(&name)?.id;
+    let topic = asked.gateway.replica().state.topics.get(&name)?.clone();
+    described["is_kept"] = asked.gateway.replica().state.would_keep(&topic).into();
     if !asked.is_dry_run()? {
-        described["offset"] =
-            asked.submit_described(Command::DeleteTopic { name, id }).await?.at.into();
+        let command = Command::DeleteTopic { name, id: topic.id };
+        described["offset"] = asked.submit_described(command).await?.at.into();
     }
     Ok(described)
 }

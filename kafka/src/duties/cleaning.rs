@@ -28,8 +28,7 @@ impl Gateway {
     fn must_announce_archive(&self, report: &Report) -> bool {
         let state = &self.replica().state;
         let may_leave = |it: &Settings| {
-            (report.overdue_before.is_some() && it.is_archivable())
-                || it.local_ms().or(it.local_bytes()).is_some()
+            it.is_tiered() || (report.overdue_before.is_some() && it.is_archivable())
         };
         self.log.has_archive()
             && !state.cleaning.uses_archive()
@@ -53,16 +52,18 @@ impl Tenant for Gateway {
         if !self.log.has_archive() || !state.cleaning.uses_archive() {
             return BTreeMap::new();
         }
-        let limits = |it: &Settings| LocalLimits {
+        // Nobody reads a deleted topic, so the nodes need keep nothing of it.
+        let limits = |is_deleted, it: &Settings| LocalLimits {
+            is_tiered: it.is_tiered(),
             appended_from: it.local_ms().map_or(0, |age| state.clock.older_than(age)),
-            bytes: it.local_bytes(),
+            bytes: if is_deleted { Some(0) } else { it.local_bytes() },
         };
-        let topics = state.topics.all().values().filter(|it| it.settings.is_archivable());
-        topics.map(|it| (it.id, limits(&it.settings))).collect()
+        let topics = state.topics.with_deleted().filter(|(_, it)| it.settings.is_archivable());
+        topics.map(|(is_deleted, it)| (it.id, limits(is_deleted, &it.settings))).collect()
     }
 
     fn describe(&self, topic: u64) -> Option<String> {
-        self.replica().state.topics.name_of(topic).map(|name| format!("topic '{name}'"))
+        self.replica().state.topics.describe(topic)
     }
 
     async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Setback> {

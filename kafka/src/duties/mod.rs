@@ -5,4 +5,5 @@ pub(crate) mod cleaning;
 pub(crate) mod compaction;
 pub(crate) mod folder;
 pub(crate) mod forgetting;
+pub(crate) mod purging;
 pub(crate) mod retention;

@@ -1,5 +1,5 @@
 //! Deletes the records that are beyond their topic's limits, and hides those that the log has lost.
-//! It also has idle producers and empty groups forgotten.
+//! It also has idle producers and empty groups forgotten, and deleted topics purged.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use loglog_client::Length;
 use loglog_gateway::blocks::{Block, Row, Sequence, read_block};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::duties::forgetting;
+use crate::duties::{forgetting, purging};
 use crate::error::{GatewayError, Verdict};
 use crate::gateway::{Gateway, timed_out};
 use crate::state::State;
@@ -71,6 +71,7 @@ pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
                 true => enforce_limits(&gateway, &mut searched).await,
                 false => v1::retention::enforce_limits(&gateway).await,
             };
+            let _ = purging::purge_due(&gateway).await;
             if forgot.elapsed() >= LIMIT_INTERVAL {
                 forgot = Instant::now();
                 let _ = forget(&gateway).await;
@@ -122,7 +123,9 @@ pub(crate) async fn follow_trims(
     }
     let mut replica = gateway.replica();
     let lost = if is_in_doubt { lost_in(&replica) } else { Vec::new() };
-    if !lost.is_empty() && !gateway.log.has_archive() && replica.state.cleaning.uses_archive() {
+    // Nobody reads a deleted topic, and only a gateway that runs can purge it.
+    let is_missed = lost.iter().any(|(id, _)| replica.state.topics.name_of(id.topic).is_some());
+    if is_missed && !gateway.log.has_archive() && replica.state.cleaning.uses_archive() {
         return Ok(Err(GatewayError::NeedsArchive { start }));
     }
     replica.set_floors(lost);

@@ -79,9 +79,11 @@ impl Gateway {
     /// Whether the command must pass although the nodes may take no other. It names the state that
     /// it changes, so it needs no tenure.
     pub(crate) fn is_urgent(&self, command: &Command) -> bool {
-        use Command::{DeleteRecords, DeleteTopic, SetConfig};
-        matches!(command, DeleteTopic { .. } | DeleteRecords { .. } | SetConfig { .. })
-            && self.is_full()
+        use Command::{DeleteRecords, DeleteTopic, PurgeTopics, SetConfig};
+        matches!(
+            command,
+            DeleteTopic { .. } | PurgeTopics(_) | DeleteRecords { .. } | SetConfig { .. }
+        ) && self.is_full()
     }
 
     /// As [`Presence::admit`](crate::gateway::presence::Presence::admit), unless the command is urgent.

@@ -27,12 +27,12 @@ pub(crate) async fn write(gateway: &Arc<Gateway>) -> Result<Checkpoint, Setback>
     Ok(checkpoint)
 }
 
-/// If there are no topics, moves the hold to a new checkpoint. The HTTP gateways can move it
+/// If there are no topics, not even deleted ones, moves the hold to a new checkpoint. The HTTP gateways can move it
 /// further as long as no command follows, so that a gateway which was only tried pins nothing.
 pub(crate) async fn write_last(gateway: &Arc<Gateway>) -> Result<(), Setback> {
     let is_unused = || {
         let replica = gateway.replica();
-        replica.has_switched() && replica.state.topics.all().is_empty()
+        replica.has_switched() && replica.state.topics.with_deleted().next().is_none()
     };
     if !is_unused() {
         return Ok(());

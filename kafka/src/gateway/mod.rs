@@ -49,6 +49,8 @@ pub(crate) struct Gateway {
     pub(crate) cleaner: Cleaner,
     pub(crate) blocks: Cache<Arc<[Row]>>,
     pub(crate) replays: Replays,
+    /// Each connection that replays from the archive has a clone.
+    pub(crate) archive_replays: Arc<()>,
     pub(crate) recent: Recent,
     /// One for each thread with sockets.
     pub(crate) rounds: Box<[Round]>,
@@ -98,6 +100,7 @@ impl Gateway {
             progress,
             blocks: Cache::default(),
             replays: Cache::default(),
+            archive_replays: Arc::default(),
             recent: Recent::default(),
             rounds: std::iter::repeat_with(Round::default).take(threads).collect(),
             log,

@@ -9,6 +9,7 @@ use loglog_platform::machine;
 
 use crate::gateway::Gateway;
 use crate::reads::log_reads::Asker;
+use crate::reads::prefetch::Prefetch;
 use crate::reads::replays;
 use crate::service::Service;
 
@@ -23,6 +24,7 @@ pub(crate) struct Predictor {
     pub(crate) turn: Option<(String, i32)>,
     /// How many in a row have not found their first block prepared. The very first could not.
     misses: Option<u8>,
+    pub(crate) prefetch: Prefetch,
 }
 
 impl Predictor {

@@ -14,6 +14,9 @@ use crate::state::command::{Command, Tenure};
 pub(crate) fn describe(command: &Command) -> Option<String> {
     Some(match command {
         Command::DeleteTopic { name, .. } => format!("delete topic {name}"),
+        Command::UndeleteTopic { deletion, name, .. } => {
+            format!("bring the topic that was deleted at offset {} back as {name}", deletion.at)
+        }
         Command::AddPartitions { name, total } => format!("give topic {name} {total} partitions"),
         Command::SetConfig { name, settings, .. } => format!("set topic {name} to [{settings}]"),
         Command::DeleteRecords { name, before, .. } => {

@@ -221,6 +221,7 @@ async fn collect(
         let has_more = plan.has_more;
         let (session, next) = (call.session, next_blocks(call.session, query, &plan));
         read_ahead::begin(&session.gateway, &session.service, session.owner(), next);
+        prefetch(session, query, &plan);
         let (found, mut has_gap) = (load(call, plan, query.until).await, false);
         for (at, fetched) in found.iter().enumerate() {
             let Ok(fetched) = fetched else { continue };
@@ -540,6 +541,28 @@ fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
         blocks.extend(fetched.aborts.is_empty().then(|| block.clone()));
     }
     blocks
+}
+
+/// Has the archive download the blocks of later answers, if this one reads from it.
+fn prefetch(session: &Session, query: &Query, Plan { unread, cut_at, .. }: &Plan) {
+    let archived_before = session.gateway.cleaner.archived_before();
+    let mut taken = unread.iter().flat_map(|it| &it.blocks);
+    let Some(first) = taken.find(|it| it.offset < archived_before) else {
+        return session.predictor.lock().prefetch.rest();
+    };
+    let (later, sooner) =
+        unread.split_at(unread.partition_point(|it| it.partition < cut_at.unwrap_or(0)));
+    let places: Vec<_> = {
+        let replica = session.gateway.replica();
+        let place = |it: &Unread| {
+            Some((
+                query.wanted[it.partition].find(&replica).ok()?.0,
+                it.next.as_ref()?.summary.last,
+            ))
+        };
+        sooner.iter().chain(later).filter_map(place).collect()
+    };
+    session.predictor.lock().prefetch.begin(&session.gateway, first, &places);
 }
 
 /// Gets the batches that lie in the log. A partition ends before the first that cannot be had.

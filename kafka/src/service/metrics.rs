@@ -86,7 +86,7 @@ fn add_state(all: &mut Registry, gateway: &Gateway) {
     let state = &replica.state;
     let mut gauge = |name, help, value: u64| all.register(name, help, ConstGauge::new(value));
     gauge("gateways", "Living gateways", state.brokers.all().len() as u64);
-    gauge("partitions", "Partitions of all topics", state.topics.partitions().len() as u64);
+    gauge("partitions", "Partitions of all topics", state.topics.partition_count() as u64);
     gauge("groups", "Consumer groups", state.groups.all().len() as u64);
     gauge("producers", "Idempotent and transactional producers", state.producers.count() as u64);
     gauge("open_transactions", "Open transactions", state.transactions.all_open().len() as u64);

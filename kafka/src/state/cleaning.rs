@@ -1,5 +1,6 @@
 //! What version 2 keeps beside the rows: aborted transactions, and how far compaction has got.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
@@ -88,9 +89,9 @@ impl Cleaning {
         }
     }
 
-    pub(super) fn forget_topic(&mut self, topic: u64) {
-        self.aborts.remove_where(|(id, _), _| id.topic == topic);
-        self.compacted.remove_where(|id, _| id.topic == topic);
+    pub(super) fn forget_topics(&mut self, topics: &BTreeSet<u64>) {
+        self.aborts.remove_where(|(id, _), _| topics.contains(&id.topic));
+        self.compacted.remove_where(|id, _| topics.contains(&id.topic));
     }
 
     /// What a pass has done stays true, so its command may come late or twice.

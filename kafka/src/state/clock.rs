@@ -36,6 +36,11 @@ impl Clock {
         time.and_then(|time| self.0.range(..=time).next_back()).map_or(0, |(_, offset)| *offset)
     }
 
+    /// All entries before the returned offset were appended before this time.
+    pub(crate) fn offset_before(&self, unix_ms: u64) -> u64 {
+        self.0.range(..unix_ms).next_back().map_or(0, |(_, offset)| *offset)
+    }
+
     /// The last known time before the entry at this offset was appended.
     pub(crate) fn time_of(&self, at: u64) -> Option<u64> {
         self.0.iter().rev().find(|(_, offset)| **offset <= at).map(|(time, _)| *time)

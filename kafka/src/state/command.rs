@@ -167,6 +167,22 @@ pub(crate) enum Command {
 
     /// Apply follows version 3 from here on. It is void before a `Switch`.
     SwitchTo3,
+    /// Brings a deleted topic back under this `name`. If the topic `replaced` has that name, it is
+    /// deleted first.
+    UndeleteTopic {
+        deletion: Deletion,
+        name: String,
+        replaced: Option<u64>,
+    },
+    /// Removes deleted topics for good.
+    PurgeTopics(Vec<Deletion>),
+}
+
+/// The topic with this `id`, as the entry `at` has deleted it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Deletion {
+    pub(crate) id: u64,
+    pub(crate) at: u64,
 }
 
 /// A whole pass of compaction, all of whose rewrites were applied.
@@ -335,7 +351,7 @@ impl Command {
             | Self::Join { waits: true, .. }
             | Self::Beat { .. }
             | Self::SetTiming { .. } => 2,
-            Self::SwitchTo3 => 3,
+            Self::SwitchTo3 | Self::UndeleteTopic { .. } | Self::PurgeTopics(_) => 3,
             _ => 1,
         }
     }
@@ -357,7 +373,7 @@ impl Command {
     ) -> Bytes {
         let mut bytes = Vec::with_capacity(256);
         bytes.extend_from_slice(MAGIC);
-        // Version 3 changes no command, and the trimmers in programs of 0.2.0 know no later byte.
+        // Version 3 changes no older command, and the trimmers in programs of 0.2.0 know no later byte.
         bytes.push(version.min(2).max(self.first_version()));
         rmp_serde::encode::write(&mut bytes, &(request, tenure, self)).expect("a vector takes all");
         bytes.reserve_exact(data.iter().map(Bytes::len).sum());

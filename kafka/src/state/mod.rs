@@ -12,6 +12,7 @@ pub(crate) mod cleaning;
 mod clock;
 pub(crate) mod command;
 pub(crate) mod consumers;
+pub(crate) mod deletion;
 mod expiry;
 pub(crate) mod filter;
 pub(crate) mod group;
@@ -21,6 +22,7 @@ mod producers;
 pub(crate) mod records;
 pub(crate) mod rows;
 pub(crate) mod settings;
+mod spans;
 pub(crate) mod table;
 pub(crate) mod timing;
 pub(crate) mod topics;
@@ -39,8 +41,9 @@ use self::group::{Joiner, Phase};
 use self::groups::Groups;
 use self::offsets::Offsets;
 use self::producers::Producers;
+use self::spans::Spans;
 use self::table::{Stored, Table};
-use self::topics::{PartitionId, Topics};
+use self::topics::{PartitionId, Topic, Topics};
 use self::transactions::{Ended, Transactions};
 use crate::error::{Code, Verdict, require};
 use crate::limits::PRODUCERS_MAX;
@@ -77,6 +80,7 @@ pub(crate) struct State {
     pub(crate) sequences: Sequences,
     pub(crate) cleaning: Cleaning,
     pub(crate) blanks: Blanks,
+    pub(crate) spans: Spans,
 }
 
 /// Bytes of an entry, and their offset in the log.
@@ -120,6 +124,7 @@ impl State {
         tables.extend(self.offsets.tables());
         tables.extend(self.cleaning.tables());
         tables.push(self.blanks.table());
+        tables.extend(self.spans.tables());
         tables.push(&mut self.version.0);
         tables
     }
@@ -168,19 +173,17 @@ impl State {
             }
             Command::CreateTopic { name, partitions, settings } => {
                 self.topics.create(at, name, partitions, settings)?;
+                self.make_room_for_partitions();
             }
-            Command::DeleteTopic { name, id } => {
-                let partitions = self.topics.get(&name)?.partition_ids();
-                self.topics.delete(&name, id)?;
-                for partition in partitions {
-                    self.sequences.delete(partition);
-                    self.blanks.forget(partition);
-                }
-                self.cleaning.forget_topic(id);
-                self.producers.forget_topic(at, id);
-                self.offsets.remove_where(|_, partition| partition.topic == id);
+            Command::DeleteTopic { name, id } => self.delete_topic(at, &name, id)?,
+            Command::UndeleteTopic { deletion, name, replaced } => {
+                self.undelete_topic(at, deletion, name, replaced)?;
             }
-            Command::AddPartitions { name, total } => self.topics.grow(&name, total)?,
+            Command::PurgeTopics(deletions) => self.purge_topics(&deletions),
+            Command::AddPartitions { name, total } => {
+                self.topics.grow(&name, total)?;
+                self.make_room_for_partitions();
+            }
             Command::SetConfig { name, configured_at, settings } => {
                 self.topics.configure(at, &name, configured_at, settings, self.version())?;
                 let partitions = self.topics.get(&name)?.partition_ids();
@@ -306,7 +309,10 @@ impl State {
                 read.into_iter().for_each(|it| self.offsets.note_topics_read(&group, &it));
             }
             Command::SetTiming { group, timing } => self.groups.set_timing(group, timing)?,
-            Command::SwitchTo3 if self.version() == 2 => self.version.0.insert((), 3),
+            Command::SwitchTo3 if self.version() == 2 => {
+                self.version.0.insert((), 3);
+                self.spans.begin(at);
+            }
             Command::SwitchTo3 => {}
         }
         Ok(outcome)
@@ -374,7 +380,10 @@ impl State {
         if let Some(producer) = batch.producer {
             self.transactions.check_writer(producer, batch.is_transactional)?;
             let crc = if batch.is_transactional { crc_of_records(data.bytes) } else { 0 };
-            let repeated = self.producers.check(at, id, producer, batch, self.version())?;
+            let repeated = {
+                let named_at = || self.topics.get(topic).map_or(id.topic, Topic::named_at);
+                self.producers.check(at, (id, named_at), producer, batch, self.version())?
+            };
             if let Some((first, first_crc)) = repeated {
                 // After an abort, librdkafka uses the sequence of an unanswered batch for other
                 // records. That batch may lie in the aborted transaction, or have come late into
@@ -440,6 +449,9 @@ impl State {
     ) -> ProducerEpoch {
         if let Some(Ended { producer, commits, partitions }) = ended {
             for id in partitions {
+                if let Some(it) = self.topics.partitions().get(&id).filter(|_| self.version() > 2) {
+                    self.spans.note_end(id, it, producer.id);
+                }
                 self.topics.mark(at, id, producer, commits, effects);
                 if let Some(it) = self.topics.partitions().get(&id).filter(|_| self.version() > 2) {
                     self.blanks.note_marker(id, it, producer.id, commits);

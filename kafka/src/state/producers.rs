@@ -1,6 +1,7 @@
 //! Idempotence: tells a producer's new batches from its repeats.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
@@ -31,6 +32,10 @@ struct Sequences {
     epoch: i16,
     /// The newest is last.
     batches: Vec<Remembered>,
+    /// From version 3 on: the topic was deleted since the last batch. The producer may then repeat a
+    /// batch, count on after failed ones, or begin at 0 again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_interrupted: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -49,6 +54,11 @@ pub(crate) struct LastBatch {
     pub(crate) sequence: i32,
     /// The entry of the producer's last use, in any partition.
     pub(crate) used_at: u64,
+}
+
+fn writers_of(topic: u64) -> RangeInclusive<(PartitionId, i64)> {
+    let [first, last] = [i32::MIN, i32::MAX].map(|index| PartitionId { topic, index });
+    (first, i64::MIN)..=(last, i64::MAX)
 }
 
 impl Default for Producers {
@@ -89,7 +99,7 @@ impl Producers {
     pub(crate) fn last_batches(&self, partition: PartitionId) -> impl Iterator<Item = LastBatch> {
         let writers = self.writers.range((partition, i64::MIN)..=(partition, i64::MAX));
         writers.filter_map(|&(partition, id)| {
-            let Sequences { epoch, batches } = self.sequences.get(&(id, partition))?;
+            let Sequences { epoch, batches, .. } = self.sequences.get(&(id, partition))?;
             let (last, used_at) = (batches.last()?, self.producers.get(&id)?.used_at);
             let sequence = last.sequence.wrapping_add(last.count - 1) & i32::MAX;
             Some(LastBatch { producer: ProducerEpoch { id, epoch: *epoch }, sequence, used_at })
@@ -125,26 +135,31 @@ impl Producers {
         }
     }
 
-    /// For a repeat, returns the offset and the CRC that the batch had the first time.
+    /// For a repeat, returns the offset and the CRC that the batch had the first time. `named_at`
+    /// is the entry that has created the partition's topic, or brought it back.
     pub(super) fn check(
         &self,
         at: u64,
-        id: PartitionId,
+        (id, named_at): (PartitionId, impl FnOnce() -> u64),
         producer: ProducerEpoch,
         batch: &Summary,
         version: u8,
     ) -> Verdict<Option<(i64, u32)>> {
         let Some(known) = self.sequences.get(&(producer.id, id)) else {
-            return self.check_first(at, id, producer.id, batch.sequence, version).map(|()| None);
+            return self
+                .check_first(at, named_at(), producer.id, batch.sequence, version)
+                .map(|()| None);
         };
         require!(producer.epoch >= known.epoch, InvalidProducerEpoch);
         let batches = if producer.epoch == known.epoch { &known.batches[..] } else { &[] };
         let is_same = |it: &&Remembered| (it.sequence, it.count) == (batch.sequence, batch.count);
-        if let Some(first) = batches.iter().find(is_same) {
+        // To take a new batch for a repeat would lose it.
+        let begins_anew = known.is_interrupted && batch.sequence == 0;
+        if let Some(first) = batches.iter().find(is_same).filter(|_| !begins_anew) {
             return Ok(Some((first.base, first.crc)));
         }
         let next = batches.last().map_or(0, |it| it.sequence.wrapping_add(it.count) & i32::MAX);
-        require!(batch.sequence == next, OutOfOrderSequenceNumber);
+        require!(batch.sequence == next || known.is_interrupted, OutOfOrderSequenceNumber);
         Ok(None)
     }
 
@@ -152,7 +167,7 @@ impl Producers {
     fn check_first(
         &self,
         at: u64,
-        id: PartitionId,
+        named_at: u64,
         producer: i64,
         sequence: i32,
         version: u8,
@@ -160,8 +175,8 @@ impl Producers {
         // A later entry could give out a higher id.
         require!(producer.cast_unsigned() < at, UnknownProducerId);
         match self.producers.get(&producer) {
-            // A client counts on when a topic is deleted and created again.
-            Some(known) if known.lost_topic_at.is_some_and(|at| at < id.topic) => {}
+            // A client counts on when a topic is deleted, and created again or brought back.
+            Some(known) if known.lost_topic_at.is_some_and(|at| at <= named_at) => {}
             // Its first batch may still be in flight at another gateway.
             Some(known) if !known.was_forgotten => {
                 require!(sequence == 0, OutOfOrderSequenceNumber)
@@ -187,8 +202,10 @@ impl Producers {
         crc: u32,
     ) {
         let (key, epoch) = ((producer.id, id), producer.epoch);
-        if self.sequences.get(&key).is_none_or(|known| known.epoch != epoch) {
-            self.sequences.insert(key, Sequences { epoch, batches: Vec::new() });
+        if self.sequences.get(&key).is_none_or(|known| known.epoch != epoch || known.is_interrupted)
+        {
+            self.sequences
+                .insert(key, Sequences { epoch, batches: Vec::new(), is_interrupted: false });
             self.writers.insert((id, producer.id));
         }
         self.sequences.update(&key, |Sequences { batches, .. }| {
@@ -201,11 +218,18 @@ impl Producers {
         self.note_use(at, producer.id);
     }
 
-    pub(super) fn forget_topic(&mut self, at: u64, topic: u64) {
-        let [first, last] = [i32::MIN, i32::MAX].map(|index| PartitionId { topic, index });
-        let all = (first, i64::MIN)..=(last, i64::MAX);
-        for (partition, id) in self.writers.extract_if(all, |_| true) {
+    /// The entry at `at` has deleted the topic. Its sequences stay only if it `may_return`.
+    pub(super) fn note_deletion(&mut self, at: u64, topic: u64, may_return: bool) {
+        for &(partition, id) in self.writers.range(writers_of(topic)) {
             self.producers.update(&id, |it| it.lost_topic_at = it.lost_topic_at.or(Some(at)));
+            if may_return {
+                self.sequences.update(&(id, partition), |it| it.is_interrupted = true);
+            }
+        }
+    }
+
+    pub(super) fn forget_topic(&mut self, topic: u64) {
+        for (partition, id) in self.writers.extract_if(writers_of(topic), |_| true) {
             self.sequences.remove(&(id, partition));
         }
     }

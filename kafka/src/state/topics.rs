@@ -9,24 +9,37 @@ use serde::{Deserialize, Serialize};
 
 use super::table::{Stored, Table};
 use super::{Data, Effects};
-use crate::error::{Code, Verdict, require};
+use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::{PARTITIONS_MAX, TOPIC_NAME_BYTES_MAX};
-use crate::state::command::{ByTopic, ProducerEpoch, Summary};
+use crate::state::command::{ByTopic, Deletion, ProducerEpoch, Summary};
 use crate::state::records;
 use crate::state::rows::{Abort, Body, NO_TIMESTAMP, Row};
 use crate::state::settings::Settings;
 
 pub(crate) struct Topics {
     topics: Table<String, Topic>,
+    /// Also those of deleted topics, so that their open transactions still get markers.
     partitions: Table<PartitionId, Partition>,
+    /// From version 3 on: the topics that can be brought back, by id. It weighs their partitions.
+    deleted: Table<u64, Deleted>,
     /// By id. Whatever may add or remove a topic empties it.
     names: OnceCell<BTreeMap<u64, String>>,
+    /// See [`Stamp::newest`]. It is emptied with the names.
+    newest: OnceCell<Option<u64>>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Deleted {
+    pub(crate) name: String,
+    pub(crate) topic: Topic,
+    pub(crate) deleted_at: u64,
 }
 
 /// It differs whenever the set of topics does.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Stamp {
     count: usize,
+    /// The entry that has last created a topic, or brought one back.
     newest: Option<u64>,
 }
 
@@ -37,6 +50,9 @@ pub(crate) struct Topic {
     pub(crate) partitions: i32,
     pub(crate) settings: Settings,
     pub(crate) configured_at: u64,
+    /// From version 3 on: the entry that has last brought it back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    undeleted_at: Option<u64>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -55,9 +71,20 @@ pub(crate) struct Partition {
 }
 
 impl Topic {
+    /// The entry since which clients know it under its name.
+    pub(super) fn named_at(&self) -> u64 {
+        self.undeleted_at.unwrap_or(self.id)
+    }
+
     pub(crate) fn partition_ids(&self) -> impl Iterator<Item = PartitionId> + use<> {
         let topic = self.id;
         (0..self.partitions).map(move |index| PartitionId { topic, index })
+    }
+}
+
+impl Deleted {
+    pub(crate) const fn deletion(&self) -> Deletion {
+        Deletion { id: self.topic.id, at: self.deleted_at }
     }
 }
 
@@ -89,7 +116,13 @@ impl Partition {
 
 impl Default for Topics {
     fn default() -> Self {
-        Self { topics: Table::new(b'T'), partitions: Table::new(b'P'), names: OnceCell::new() }
+        Self {
+            topics: Table::new(b'T'),
+            partitions: Table::new(b'P'),
+            deleted: Table::weighed(b'Z', |_, it| it.topic.partitions.cast_unsigned() as usize),
+            names: OnceCell::new(),
+            newest: OnceCell::new(),
+        }
     }
 }
 
@@ -117,9 +150,34 @@ pub(crate) fn check_not_internal(name: &str) -> Verdict {
 }
 
 impl Topics {
-    pub(super) fn tables(&mut self) -> [&mut dyn Stored; 2] {
-        self.names.take();
-        [&mut self.topics, &mut self.partitions]
+    pub(super) fn tables(&mut self) -> [&mut dyn Stored; 3] {
+        self.forget_names();
+        [&mut self.topics, &mut self.partitions, &mut self.deleted]
+    }
+
+    fn forget_names(&mut self) {
+        (self.names, self.newest) = Default::default();
+    }
+
+    pub(crate) fn deleted(&self) -> &BTreeMap<u64, Deleted> {
+        &self.deleted
+    }
+
+    /// Each topic that has data, and whether it is deleted.
+    pub(crate) fn with_deleted(&self) -> impl Iterator<Item = (bool, &Topic)> {
+        let deleted = self.deleted.values().map(|it| (true, &it.topic));
+        self.topics.values().map(|it| (false, it)).chain(deleted)
+    }
+
+    /// How messages name the topic with this id.
+    pub(crate) fn describe(&self, id: u64) -> Option<String> {
+        let deleted = || Some(format!("the deleted topic '{}'", self.deleted.get(&id)?.name));
+        self.name_of(id).map(|name| format!("topic '{name}'")).or_else(deleted)
+    }
+
+    /// Those of deleted topics are left out.
+    pub(crate) fn partition_count(&self) -> usize {
+        self.partitions.len().saturating_sub(self.deleted.weight())
     }
 
     pub(crate) fn all(&self) -> &BTreeMap<String, Topic> {
@@ -144,7 +202,8 @@ impl Topics {
     }
 
     pub(crate) fn stamp(&self) -> Stamp {
-        Stamp { count: self.topics.len(), newest: self.names().keys().next_back().copied() }
+        let newest = self.newest.get_or_init(|| self.topics.values().map(Topic::named_at).max());
+        Stamp { count: self.topics.len(), newest: *newest }
     }
 
     pub(crate) fn get(&self, name: &str) -> Verdict<&Topic> {
@@ -178,7 +237,7 @@ impl Topics {
 
     fn check_room(&self, more: i32) -> Verdict {
         require!(
-            self.partitions.len() + more.cast_unsigned() as usize <= PARTITIONS_MAX,
+            self.partition_count() + more.cast_unsigned() as usize <= PARTITIONS_MAX,
             PolicyViolation,
             "all topics together have at most {PARTITIONS_MAX} partitions: delete a topic"
         );
@@ -206,9 +265,10 @@ impl Topics {
         settings: Settings,
     ) -> Verdict {
         self.check_new(&name, partitions)?;
-        self.names.take();
-        self.topics
-            .insert(name.clone(), Topic { id: at, partitions: 0, settings, configured_at: at });
+        self.forget_names();
+        let topic =
+            Topic { id: at, partitions: 0, settings, configured_at: at, undeleted_at: None };
+        self.topics.insert(name.clone(), topic);
         self.grow(&name, partitions)
     }
 
@@ -224,12 +284,67 @@ impl Topics {
         Ok(())
     }
 
-    pub(super) fn delete(&mut self, name: &str, id: u64) -> Verdict {
+    /// Frees the topic's name. The caller must keep the topic as a deleted one, or remove its
+    /// partitions.
+    pub(super) fn take(&mut self, name: &str, id: u64) -> Verdict<Topic> {
         require!(self.get(name)?.id == id, UnknownTopicOrPartition);
-        self.names.take();
-        self.topics.remove(name);
-        self.partitions.remove_where(|partition, _| partition.topic == id);
-        Ok(())
+        self.forget_names();
+        Ok(self.topics.remove(name).ok_or(Code::UnknownTopicOrPartition)?)
+    }
+
+    pub(super) fn keep_deleted(&mut self, deleted: Deleted) {
+        self.deleted.insert(deleted.topic.id, deleted);
+    }
+
+    /// The topic, unless it was brought back or purged since that deletion.
+    pub(super) fn find_deleted(&self, Deletion { id, at }: Deletion) -> Verdict<&Deleted> {
+        let why = "that topic was purged or brought back meanwhile";
+        let found = self.deleted.get(&id).filter(|it| it.deleted_at == at);
+        found.ok_or_else(|| Refusal::new(Code::UnknownTopicOrPartition, why))
+    }
+
+    /// Checks that a deleted topic can get this `name`, once the topic `replaced` is deleted.
+    pub(super) fn check_undelete(
+        &self,
+        deletion: Deletion,
+        name: &str,
+        replaced: Option<u64>,
+    ) -> Verdict {
+        let (partitions, present) =
+            (self.find_deleted(deletion)?.topic.partitions, self.get(name).ok());
+        check_name(name)?;
+        require!(
+            present.map(|it| it.id) == replaced,
+            TopicAlreadyExists,
+            "another topic is now called '{name}': add --as NAME, or --replace to delete that one"
+        );
+        self.check_room((partitions - present.map_or(0, |it| it.partitions)).max(0))
+    }
+
+    pub(super) fn undelete(&mut self, at: u64, id: u64, name: String) {
+        self.forget_names();
+        if let Some(Deleted { topic, .. }) = self.deleted.remove(&id) {
+            self.topics.insert(name, Topic { configured_at: at, undeleted_at: Some(at), ..topic });
+        }
+    }
+
+    /// Removes what is left of a topic without a name.
+    pub(super) fn purge(&mut self, topic: &Topic) {
+        self.deleted.remove(&topic.id);
+        topic.partition_ids().for_each(|it| drop(self.partitions.remove(&it)));
+    }
+
+    /// The topics that were deleted first, as far as all partitions together exceed their limit.
+    pub(super) fn in_the_way(&self) -> Vec<Topic> {
+        let mut excess = self.partitions.len().saturating_sub(PARTITIONS_MAX);
+        let mut deleted: Vec<_> = self.deleted.values().take_while(|_| excess > 0).collect();
+        deleted.sort_by_key(|it| it.deleted_at);
+        let is_needed = |it: &&Deleted| {
+            let before = excess;
+            excess = excess.saturating_sub(it.topic.partitions.cast_unsigned() as usize);
+            before > 0
+        };
+        deleted.into_iter().take_while(is_needed).map(|it| it.topic.clone()).collect()
     }
 
     /// Its code is one after which the sender looks at the topic again.
@@ -294,7 +409,7 @@ impl Topics {
         });
     }
 
-    /// Ends a transaction in this partition, unless the topic is deleted.
+    /// Ends a transaction in this partition, unless the topic is purged.
     pub(super) fn mark(
         &mut self,
         at: u64,

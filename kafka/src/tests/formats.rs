@@ -13,7 +13,8 @@ use loglog_gateway::shell::runner::Remedy;
 use crate::state::assignors::Assignor;
 use crate::state::brokers::choose;
 use crate::state::command::{
-    Beat, Command, Expiry, Pass, Pattern, ProducerEpoch, Summary, Tenure, TimeMark, Timer, Total,
+    Beat, Command, Deletion, Expiry, Pass, Pattern, ProducerEpoch, Summary, Tenure, TimeMark,
+    Timer, Total,
 };
 use crate::state::rows::Abort;
 use crate::state::timing::Timing;
@@ -135,6 +136,12 @@ fn story_of_version_3() -> Vec<Command> {
         sync("a", 1),
         leave("a", None),
         Command::DeleteTopic { name: "t".into(), id: 4 },
+        Command::UndeleteTopic {
+            deletion: Deletion { id: 4, at: 15 },
+            name: "other".into(),
+            replaced: Some(5),
+        },
+        Command::PurgeTopics(vec![Deletion { id: 5, at: 16 }]),
     ]
 }
 

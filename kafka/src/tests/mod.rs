@@ -6,6 +6,7 @@ mod compaction;
 mod console;
 mod consumers;
 mod declared;
+mod deletion;
 mod fetch;
 mod forgetting;
 mod formats;

@@ -37,7 +37,8 @@ fn ends(machine: &Machine, index: i32) -> (i64, i64) {
 }
 
 fn committed(machine: &Machine) -> Option<i64> {
-    machine.state.offsets.of("g").next().map(|(_, it)| it.offset)
+    let (id, _) = machine.state.topics.find("t", 0).unwrap();
+    machine.state.offsets.of("g").find(|it| it.0 == id).map(|(_, it)| it.offset)
 }
 
 #[test]

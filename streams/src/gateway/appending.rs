@@ -42,7 +42,7 @@ fn note_deletion(
 impl Gateway {
     /// Whether the command frees space while the nodes may take no other.
     fn is_urgent(&self, command: &Command) -> bool {
-        matches!(command.action, Action::Delete | Action::Tick)
+        matches!(command.action, Action::Delete | Action::Tick | Action::Purge(_))
             && !self.cleaner.may_write(Purpose::Data)
     }
 
@@ -55,7 +55,11 @@ impl Gateway {
 
     /// Appends a command to the log, and waits until the store has carried it out. Also returns the
     /// offset of its entry.
-    async fn submit(&self, command: &Command, data: &[u8]) -> Result<(Outcome, Offset), Failure> {
+    pub(crate) async fn submit(
+        &self,
+        command: &Command,
+        data: &[u8],
+    ) -> Result<(Outcome, Offset), Failure> {
         let outcome = self.outcomes.expect(command.request);
         let at = self.append(command, data).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";

@@ -27,6 +27,7 @@ use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
 use crate::subjects::Outdated;
+use crate::tier::Tier;
 use crate::uploads::Uploads;
 use crate::v1;
 
@@ -43,6 +44,8 @@ pub(crate) struct Gateway {
     pub(crate) store: Arc<Store>,
     pub(crate) cleaner: Cleaner,
     pub(crate) fetcher: Fetcher,
+    /// `None` if all streams stay on the nodes.
+    pub(crate) tier: Option<Tier>,
     /// The end of the last entry in the store. No entry is applied while this is locked.
     pub(crate) position: tokio::sync::Mutex<Offset>,
     pub(crate) progress: Arc<Progress>,
@@ -100,6 +103,7 @@ impl Gateway {
             admits_all: options.access.is_none() && options.serve_tls.is_none(),
             store,
             fetcher: Fetcher::default(),
+            tier: options.local_age.filter(|_| log.has_archive()).map(Tier::new),
             position: state.end().into(),
             saved: Mutex::new(applied),
             outcomes: Outcomes::default(),
@@ -142,7 +146,7 @@ impl Gateway {
         let which =
             if self.admits_all { &path } else { "a stream, which `loglog streams list` marks," };
         let problem = format!("{which} has lost data to a trim while its hold was released");
-        let cure = format!("delete it, or name the log's archive in {ARCHIVE}");
+        let cure = format!("delete it with --purge, or name the log's archive in {ARCHIVE}");
         Some(Trouble::error("stream_data_lost", "streams", problem, cure))
     }
 

@@ -6,6 +6,7 @@ use super::*;
 use crate::blocks::SequenceId;
 
 const OWN: &str = "own";
+const ARCHIVER: &str = "archive/s3://bucket/log";
 /// 2,000 dead bytes are tolerated, a round has 500, and the cleaner works 4,000 ahead.
 const SIZES: Sizes = Sizes::new(1000, 1000);
 const MIB: u64 = 1 << 20;
@@ -43,6 +44,11 @@ impl Facts {
         self
     }
 
+    fn with_cursor(mut self, name: &str) -> Self {
+        self.holds.saved_cursors.push((at(0), name.to_owned()));
+        self
+    }
+
     fn with_retention(mut self, start: u64) -> Self {
         self.holds.retention_start = at(start);
         self
@@ -51,7 +57,7 @@ impl Facts {
 
 fn piece(extent: Range<u64>) -> Piece {
     let (bytes, place) = (extent.end - extent.start, Some((SequenceId::default(), 0)));
-    Piece { extent: at(extent.start)..at(extent.end), bytes, place, stay: Stay::Always }
+    Piece { extent: at(extent.start)..at(extent.end), bytes, place, ..Piece::default() }
 }
 
 /// A piece in each 100 bytes of the range, of which so many tenths are live.
@@ -227,7 +233,7 @@ fn policy_5_retention_causes_a_costly_copy_only_for_a_users_entry_and_once_a_day
 fn the_hold_passes_a_piece_once_it_may_leave_and_is_archived() {
     let hold = |retention_start, archived: Range<u64>, stay| {
         let pieces = vec![Piece { stay, ..piece(100..200) }, piece(1900..1950)];
-        let archived = at(archived.start)..at(archived.end);
+        let archived = listed(archived);
         let plan = plan(&Facts { archived, ..facts(2000).with_retention(retention_start) }, pieces);
         (plan.hold.get(), plan.copies.before.get())
     };
@@ -260,4 +266,87 @@ fn the_hold_announces_the_reserve_and_the_moved_bytes_from_level_5_on() {
     assert_eq!((saves.live_bytes, saves.reserve_bytes, saves.moved_bytes), (10, 4000, 70));
     facts.holds.level = CLAIMS - 1;
     assert_eq!(plan(&facts, vec![piece(0..10)]).saves, None, "the nodes would never keep them");
+}
+
+fn listed(range: Range<u64>) -> Archived {
+    Archived { listed: at(range.start)..at(range.end), ..Archived::default() }
+}
+
+fn tiered(extent: Range<u64>, needs_packing: bool) -> Piece {
+    Piece { stay: Stay::UntilArchived, needs_packing, ..piece(extent) }
+}
+
+#[test]
+fn tier_1_the_oldest_tiered_pieces_leave_early_once_live_data_takes_a_third_of_the_disks() {
+    let hold = |free| {
+        let pieces = spread(0..10_000, 10).into_iter();
+        let pieces = pieces.map(|it| Piece { stay: Stay::UntilPressed, ..it }).collect();
+        let facts = Facts { archived: listed(0..10_000), ..facts(10_000) };
+        plan(&facts.with_free(free, free), pieces).hold.get()
+    };
+    // The reserve has 4,000 bytes.
+    assert_eq!([hold(24_000), hold(12_000)], [0, 4000]);
+}
+
+#[test]
+fn tier_2_a_piece_with_pointers_is_copied_before_it_leaves_and_a_packed_one_is_not() {
+    let facts = Facts { archived: listed(0..2000), ..facts(2000) }.with_cursor(ARCHIVER);
+    let decide = |pieces| {
+        let plan = plan(&facts, pieces);
+        (plan.hold.get(), plan.copies.before.get())
+    };
+    assert_eq!(decide(vec![tiered(100..400, true), tiered(400..700, true)]), (100, 401));
+    assert_eq!(decide(vec![tiered(100..400, false), tiered(400..700, true)]), (400, 401));
+    assert_eq!(decide(vec![tiered(100..400, false), tiered(400..700, false)]), (2000, 0));
+    assert_eq!(decide(vec![piece(50..100), tiered(100..400, true)]), (50, 0), "it frees nothing");
+}
+
+#[test]
+fn tier_2_what_stays_makes_way_for_packing_but_only_while_an_archiver_runs() {
+    let copies_before = |cursor| {
+        let pieces = vec![piece(0..100), tiered(100..9000, true)];
+        copies_before(&facts(10_000).with_cursor(cursor), pieces)
+    };
+    assert_eq!([copies_before(ARCHIVER), copies_before("reader")], [4000, 0]);
+}
+
+#[test]
+fn tier_2_a_packed_piece_waits_for_a_running_archiver_and_is_copied_without_one() {
+    let is_copied = |cursor: &str| {
+        let plan = plan(&facts(20_000).with_cursor(cursor), vec![tiered(100..200, false)]);
+        assert_eq!(plan.hold, at(100));
+        plan.pieces[0].place.is_some() && plan.copies.before > at(100)
+    };
+    assert_eq!([is_copied(ARCHIVER), is_copied("reader")], [false, true]);
+}
+
+#[test]
+fn tier_6_the_hold_passes_only_what_was_checked_in_the_archive() {
+    let decide = |checked: Range<u64>| {
+        let checked = Some(Vec::from_iter([at(checked.start)..at(checked.end)]));
+        let facts = Facts { archived: Archived { checked, ..listed(0..2000) }, ..facts(2000) };
+        let plan = plan(&facts, vec![tiered(100..200, false), tiered(300..400, false)]);
+        (plan.hold.get(), plan.unchecked.iter().map(|it| it.start.get()).collect::<Vec<_>>())
+    };
+    assert_eq!(decide(100..199), (100, vec![100, 300]));
+    assert_eq!(decide(100..200), (300, vec![300]));
+    assert_eq!(decide(101..400), (100, vec![100]));
+}
+
+#[test]
+fn policy_3_producers_are_slowed_while_packing_lags_on_a_filling_disk() {
+    let share = |free| {
+        let pieces = spread(0..10_000, 10).into_iter();
+        let pieces =
+            pieces.map(|it| Piece { stay: Stay::UntilArchived, needs_packing: true, ..it });
+        plan(&facts(10_000).with_free(free, free).with_cursor(ARCHIVER), pieces.collect()).share
+    };
+    assert_eq!([share(20_000), share(8000)], [None, Some(0.4)]);
+}
+
+#[test]
+fn deleting_much_causes_a_checkpoint_so_that_the_archive_can_let_it_go() {
+    let writes =
+        |deleted_bytes| plan(&Facts { deleted_bytes, ..facts(2000) }, Vec::new()).writes_checkpoint;
+    assert_eq!([writes(999), writes(1000)], [false, true]);
 }

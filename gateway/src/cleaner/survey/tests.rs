@@ -32,7 +32,7 @@ fn directory(count: i64, partitions: i64, are_small: Range<i64>) -> Sequences {
 
 fn look(sequences: &Sequences, archivable: &[u64], small_from: Place) -> Survey {
     // No block is beyond them, and yet each is compared with them.
-    let limits = LocalLimits { appended_from: 0, bytes: Some(u64::MAX) };
+    let limits = LocalLimits { is_tiered: true, appended_from: 0, bytes: Some(u64::MAX) };
     let archivable = &archivable.iter().map(|it| (*it, limits)).collect();
     let scope = Scope { sizes: Sizes::default(), hold: Offset::ZERO, archivable, small_from };
     Survey::of(sequences, &scope)
@@ -53,7 +53,7 @@ fn a_look_lists_the_oldest_blocks_and_sums_up_all_others() {
 fn blocks_may_leave_beyond_either_local_limit_of_their_own_partition() {
     let sequences = directory(20, 2, 0..0);
     let leaving = |appended_from, bytes| {
-        let archivable = &[(1, LocalLimits { appended_from, bytes })].into();
+        let archivable = &[(1, LocalLimits { is_tiered: true, appended_from, bytes })].into();
         let (sizes, small_from) = (Sizes::default(), Place::default());
         let scope = Scope { sizes, hold: Offset::ZERO, archivable, small_from };
         let pieces = Survey::of(&sequences, &scope).pieces;

@@ -170,7 +170,12 @@ fn a_gateway_writes_the_same_commands() {
         let log = block_on(Client::connect(node.address())).unwrap();
         let written = entries(&log.with_service_entries());
         let commands = written.iter().filter(|entry| Named::of(entry).is_none());
-        let now: Vec<_> = commands.filter_map(|entry| timeless(&entry.payload)).collect();
+        // At the newest level, the gateway begins with the switch to version 4.
+        let is_switch = |entry: &&loglog::Entry| {
+            String::from_utf8_lossy(&entry.payload).contains("version 4 of ")
+        };
+        let now: Vec<_> =
+            commands.skip_while(is_switch).filter_map(|entry| timeless(&entry.payload)).collect();
         let then = elements(expected.get("commands").unwrap_or(&expected["entries"])).iter();
         let then = then.map(|entry| from_hex(text(&entry["payload_hex"])));
         let then: Vec<_> =

@@ -2,12 +2,15 @@
 //!
 //! Keeps:  outcomes depend on the log alone. No entry makes it fail, whoever has written it.
 
+mod deletion;
+
 use loglog_gateway::blocks::Sequences;
 use loglog_gateway::rows::{Checked, Rows, Schema, Writable};
 use redb::{ReadableTable, WriteTransaction};
 
+pub(crate) use self::deletion::{KEEPERS, TRASH};
 use crate::chunks::{Chunk, Head, Switched, piece_id, stream_id};
-use crate::command::{Action, Append, Command, Create, RequestKey};
+use crate::command::{Action, Append, Command, Create, RequestKey, TrashKey};
 use crate::error::{Damage, StoreError};
 use crate::fetch::ForkBase;
 use crate::pages::{CHUNKS, DATA, PATHS, Pages, STREAMS};
@@ -38,6 +41,10 @@ pub(crate) struct Machine<'a> {
     pieces: Rows<Writable<'a>, PieceKey, u64>,
     deadlines: Rows<Writable<'a>, (u64, u64), ()>,
     garbage: Rows<Writable<'a>, u64, ()>,
+    trash: Rows<Writable<'a>, TrashKey, u64>,
+    keepers: Rows<Writable<'a>, u64, u64>,
+    /// Whether a deleted stream can be brought back, as it can from version 4 on.
+    pub(crate) keeps_deleted: bool,
     /// After the switch: changes to sequences that are not made yet.
     steps: Option<Vec<Step>>,
     /// The streams whose readers must look again.
@@ -102,6 +109,9 @@ impl<'a> Machine<'a> {
             pieces: PIECES.write(transaction)?,
             deadlines: DEADLINES.write(transaction)?,
             garbage: GARBAGE.write(transaction)?,
+            trash: TRASH.write(transaction)?,
+            keepers: KEEPERS.write(transaction)?,
+            keeps_deleted: false,
             steps: None,
             changed: Vec::new(),
         })
@@ -112,7 +122,8 @@ impl<'a> Machine<'a> {
         let Pages { paths, streams, data, chunks } = &self.pages;
         let of_pages = paths.growth() + streams.growth() + data.growth() + chunks.growth();
         let of_requests = self.producers.growth() + self.forkers.growth() + self.pieces.growth();
-        of_pages + of_requests + self.deadlines.growth() + self.garbage.growth()
+        let of_deleted = self.garbage.growth() + self.trash.growth() + self.keepers.growth();
+        of_pages + of_requests + of_deleted + self.deadlines.growth()
     }
 
     pub(crate) fn has_data(&self) -> Result<bool, StoreError> {
@@ -231,6 +242,14 @@ impl<'a> Machine<'a> {
                 self.expire(now_ms)?;
                 Outcome::Done
             }
+            (Action::Purge(keys), _) => {
+                keys.iter().try_for_each(|key| self.purge(*key))?;
+                Outcome::Done
+            }
+            (Action::Undelete(_), Some(other)) if !other.is_deleted => {
+                Outcome::Refused(Rejection::Taken)
+            }
+            (Action::Undelete(key), _) => Outcome::Created(self.undelete(*key, command)?),
             (Action::Create(create), None) => Outcome::Created(self.create(located, create, body)?),
             (Action::Create(create), Some(stream)) if stream.is_deleted => {
                 match is_path_reserved(&self.forkers, &stream, command)? {
@@ -247,7 +266,7 @@ impl<'a> Machine<'a> {
             (Action::Append(append), Some(stream)) => self.append(stream, append, command, body)?,
             (Action::Delete, Some(stream)) => {
                 stream.check_version(command.expected.as_deref())?;
-                self.delete(stream)?;
+                self.delete_on_request(stream, now_ms)?;
                 Outcome::Done
             }
             (Action::Touch, Some(mut stream)) => {
@@ -386,39 +405,6 @@ impl<'a> Machine<'a> {
             0 => self.forkers.remove(&key),
             count => self.forkers.insert(&key, &count),
         }
-    }
-
-    /// A stream with forks stays until the last of them is gone. Another may take its path before.
-    fn delete(&mut self, mut stream: Stream) -> Result<(), StoreError> {
-        stream.is_deleted = true;
-        self.changed.push(stream.id);
-        self.count_fork(&stream, -1)?;
-        while stream.is_deleted && stream.forks == 0 {
-            if self.pages.paths.get(&stream.path)? == Some(stream.id) {
-                self.pages.paths.remove(&stream.path)?;
-            }
-            self.pages.streams.remove(&stream.id)?;
-            self.garbage.insert(&stream.id, &())?;
-            self.steps.iter_mut().for_each(|it| it.push(Step::Delete { stream: stream.id }));
-            let parent = stream.parent.map_or(Ok(None), |id| self.pages.stream(id))?;
-            let Some(parent) = parent else { return Ok(()) };
-            stream = Stream { forks: parent.forks - 1, ..parent };
-        }
-        self.save(&stream)
-    }
-
-    /// Deletes some of the expired streams that nobody has asked for.
-    fn expire(&mut self, now_ms: u64) -> Result<(), StoreError> {
-        for ((_, id), ()) in self.deadlines.extract(&(0, 0), |(at, _)| *at <= now_ms, STEP_ROWS)? {
-            match self.pages.stream(id)? {
-                Some(stream) if stream.is_expired(now_ms) => self.delete(stream)?,
-                Some(Stream { expires_ms: Some(at), is_deleted: false, .. }) => {
-                    self.deadlines.insert(&(at, id), &())?;
-                }
-                _ => {}
-            }
-        }
-        Ok(())
     }
 
     /// Drops some pieces of requests that began before this time.

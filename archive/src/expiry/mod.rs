@@ -1,0 +1,251 @@
+//! Deletes what an archive no longer needs (S44).
+//!
+//! An object that replaces others is stored first, and its name says what is left out. So a reader
+//! tells expiry from a loss, and several archivers need no lock: whatever one of them has found
+//! unneeded at its point stays unneeded.
+
+mod plan;
+
+use std::collections::HashMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use bytes::Bytes;
+use loglog_client::Entry;
+use loglog_client::checkpoint::{HISTORY, Named};
+use loglog_proto::entry::Kind;
+use loglog_proto::service::{self, Found};
+use loglog_proto::versions::GAPS_IN_ARCHIVES;
+use loglog_proto::{Length, Offset, walk};
+
+use self::plan::Candidate;
+use crate::archive::Archive;
+use crate::error::ArchiveError;
+use crate::notes::Note;
+use crate::object::{Object, Statement};
+use crate::store::Description;
+use crate::thin::{self, Stretch};
+
+/// So many objects expire before the replaced ones are deleted, so that a long first round frees
+/// space as it goes.
+const STEP_OBJECTS: usize = 64;
+/// The entry that says where the last user's entry has ended lies within so many bytes of a base.
+const OPENING_BYTES: Length = Length::new(64 << 10);
+
+/// What must stay, so that a restore can end at `point` or at any later offset.
+#[derive(Clone, Debug, Default)]
+pub struct Wanted {
+    /// The oldest point of the window.
+    pub point: Offset,
+    /// Where the nodes' log began at that point. All from here on stays.
+    pub floor: Offset,
+    /// What topics and streams need, in any order.
+    pub needed: Vec<Range<Offset>>,
+    /// Whether users' entries and the history of services may go.
+    pub takes_entries: bool,
+    /// The time since 1970, by which pins end.
+    pub now: Duration,
+}
+
+/// What one round of expiry remembers for the next, so that it downloads nothing twice in vain.
+#[derive(Debug, Default)]
+pub struct Expiry {
+    /// The objects that have stayed, each with the needed bytes from which on it stays again.
+    stays: HashMap<Object, u64>,
+}
+
+impl Expiry {
+    /// Lets go of all that is not `wanted`, as far as the last listing of `archive` shows it.
+    ///
+    /// # Errors
+    /// [`ArchiveError`]. The next round continues wherever this one has stopped. A damaged object
+    /// stays, and fails the round only after all others are done.
+    pub async fn round(&mut self, archive: &Archive, wanted: Wanted) -> Result<(), ArchiveError> {
+        let wanted = &wanted.in_order();
+        // The takeover may have ended since the listing.
+        let first = archive.contents().all().first().copied();
+        if first.is_some_and(|it| archive.is_inherited(&it))
+            || archive.store.origin().await?.is_some()
+        {
+            return Ok(());
+        }
+        let (pins, mut damage) = (pins(archive, wanted.now).await?, None);
+        let candidates = plan::candidates(&archive.contents(), wanted, &pins);
+        let known = archive.contents().objects().to_vec();
+        self.stays.retain(|object, _| known.binary_search(object).is_ok());
+        let is_new = |it: &Candidate| match it {
+            Candidate::Dead(object) => self.stays.get(object) != Some(&0),
+            Candidate::Sparse(object, bytes) => self.stays.get(object).is_none_or(|it| bytes < it),
+            Candidate::Hole(_) => true,
+        };
+        let candidates: Vec<_> = candidates.into_iter().filter(is_new).collect();
+        if !candidates.is_empty() && archive.description().level < GAPS_IN_ARCHIVES {
+            let description = Description { level: GAPS_IN_ARCHIVES, ..archive.description() };
+            archive.store.describe(&description).await?;
+        }
+        // The last step has no candidates, and deletes what earlier rounds have left.
+        for step in candidates.chunks(STEP_OBJECTS).chain([&[][..]]) {
+            let mut dead = Vec::new();
+            for candidate in step {
+                match self.try_candidate(archive, wanted, candidate).await {
+                    Ok(found) => dead.extend(found),
+                    // Another archiver was quicker.
+                    Err(ArchiveError::Gone { .. } | ArchiveError::Expired { .. }) => {}
+                    Err(error) if error.is_retryable() => return Err(error),
+                    Err(error) => damage = damage.or(Some(error)),
+                }
+            }
+            let markers = plan::markers(&archive.contents(), dead);
+            for marker in markers {
+                archive.store.put(&marker, Bytes::new()).await?;
+                archive.contents().insert(marker);
+            }
+            delete_replaced(archive, wanted.now).await?;
+        }
+        damage.map_or(Ok(()), Err)
+    }
+
+    /// Thins a sparse object out. For a dead one or a hole, it returns what a marker must say.
+    async fn try_candidate(
+        &mut self,
+        archive: &Archive,
+        wanted: &Wanted,
+        candidate: &Candidate,
+    ) -> Result<Option<(Range<Offset>, Statement)>, ArchiveError> {
+        let own = Statement { point: wanted.point, takes_entries: wanted.takes_entries };
+        let (object, needed_bytes) = match candidate {
+            Candidate::Hole(hole) => {
+                let may_go = wanted.takes_entries || had_no_users_entry(archive, hole).await?;
+                return Ok(may_go.then(|| (hole.clone(), own)));
+            }
+            Candidate::Dead(object) => (object, 0),
+            Candidate::Sparse(object, bytes) => (object, *bytes),
+        };
+        let statement = object.statement().map_or(own, |it| it.and(own));
+        let must_read = needed_bytes > 0 || !(wanted.takes_entries || object.statement().is_some());
+        let kept = match must_read {
+            true => needed_of(archive, wanted, object).await,
+            false => Ok(Some(Vec::new())),
+        };
+        let kept = match kept {
+            Err(ArchiveError::Damaged { .. })
+                if needed_bytes == 0 && had_no_users_entry(archive, &object.range()).await? =>
+            {
+                Some(Vec::new())
+            }
+            kept => kept?,
+        };
+        let Some(kept) = kept else {
+            self.stays.insert(*object, 0);
+            return Ok(None);
+        };
+        if kept.is_empty() {
+            return Ok(Some((object.range(), statement)));
+        }
+        let (thin, bytes) =
+            thin::encode(&archive.header(object).await?, object.to, statement, &kept);
+        // The header and the table of a small object can outweigh what it would lose.
+        if thin.size() < object.size() / 8 * 7 {
+            archive.store.put(&thin, bytes).await?;
+            archive.contents().insert(thin);
+            self.stays.insert(thin, needed_bytes / 4 * 3 + 1);
+        }
+        self.stays.insert(*object, needed_bytes / 4 * 3 + 1);
+        Ok(None)
+    }
+}
+
+/// The ranges that restored logs need. It deletes the pins that have ended.
+async fn pins(archive: &Archive, now: Duration) -> Result<Vec<Range<Offset>>, ArchiveError> {
+    let mut ranges = Vec::new();
+    for note in archive.store.notes().await? {
+        match note {
+            Note::Pin { range, until, .. } if now < until => ranges.push(range),
+            Note::Pin { .. } => archive.store.delete_note(&note).await?,
+            Note::Damaged(_) => {}
+        }
+    }
+    Ok(ranges)
+}
+
+/// The needed bytes of an object, checked. `None` if it has entries that must stay.
+async fn needed_of(
+    archive: &Archive,
+    wanted: &Wanted,
+    object: &Object,
+) -> Result<Option<Vec<Stretch>>, ArchiveError> {
+    let mut kept = Vec::new();
+    let mut keep = |at: Offset, bytes: &[u8]| {
+        for range in wanted.needed_in(at..at + Length::of(bytes.len())) {
+            let within = (range.start - at).as_usize()..(range.end - at).as_usize();
+            kept.push((range.start, Bytes::copy_from_slice(&bytes[within])));
+        }
+    };
+    if object.statement().is_some() {
+        archive.stretches(object).await?.iter().for_each(|(at, bytes)| keep(*at, bytes));
+        return Ok(Some(kept));
+    }
+    let (mut scan, mut at) = (archive.scan(object.range()).await?, object.from);
+    while let Some(bytes) = scan.next().await? {
+        if !wanted.takes_entries && has_users_entry_or_history(at, &bytes) {
+            return Ok(None);
+        }
+        keep(at, &bytes);
+        at = scan.scanned().end;
+    }
+    Ok(Some(kept))
+}
+
+/// For whole and checked entries that lie at `at`.
+fn has_users_entry_or_history(at: Offset, bytes: &Bytes) -> bool {
+    let mut entries = walk::Entries::unchecked(at, bytes);
+    let all = std::iter::from_fn(|| entries.next_entry().ok()?);
+    all.filter(|it| it.prefix.kind == Kind::Data).any(|it| {
+        let entry = Entry {
+            offset: it.offset,
+            end: it.end(),
+            term: it.prefix.term,
+            writer: it.prefix.writer,
+            sequence: it.prefix.sequence,
+            time: None,
+            payload: bytes.slice_ref(it.payload),
+        };
+        !entry.is_service() || Named::of(&entry).is_some_and(|it| it.kind == HISTORY)
+    })
+}
+
+/// Whether the next whole segment says that the last user's entry lies before the `lost` offsets (S48).
+async fn had_no_users_entry(archive: &Archive, lost: &Range<Offset>) -> Result<bool, ArchiveError> {
+    let Some(base) = archive.contents().next_whole(lost.end) else { return Ok(false) };
+    let found = service::search(base, &archive.read(base, OPENING_BYTES).await?.1);
+    Ok(matches!(found, Found::NoUsers(range) if range.start <= lost.start))
+}
+
+/// A restore pins first and lists then, while expiry states first and looks for pins then. So the
+/// restore sees each statement that costs it an object.
+async fn delete_replaced(archive: &Archive, now: Duration) -> Result<(), ArchiveError> {
+    let replaced = plan::replaced(&archive.contents());
+    let pins = if replaced.is_empty() { Vec::new() } else { pins(archive, now).await? };
+    for (object, by) in replaced.iter().filter(|(it, _)| !plan::is_pinned(&it.range(), &pins)) {
+        // The old object goes only once the store is known to have the new one without damage.
+        if !by.is_gone() {
+            match archive.stretches(by).await {
+                Err(ArchiveError::Gone { .. }) => continue,
+                // The next round makes it again, from the object that is still there.
+                Err(error @ ArchiveError::Damaged { .. })
+                    if archive.read_back(object.base).await.is_ok() =>
+                {
+                    archive.store.delete(by).await?;
+                    return Err(error);
+                }
+                checked => drop(checked?),
+            }
+        }
+        archive.store.delete(object).await?;
+        archive.contents().remove(object);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

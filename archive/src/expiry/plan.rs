@@ -1,0 +1,126 @@
+//! Decides from a listing what expiry does. It asks the store nothing.
+
+use std::ops::Range;
+
+use loglog_proto::Offset;
+
+use super::Wanted;
+use crate::contents::Contents;
+use crate::object::{Form, Object, Statement};
+
+/// What may be done with a sealed segment, or with a hole.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Candidate {
+    /// Nothing in this object is needed, unless it has users' entries.
+    Dead(Object),
+    /// So many bytes of it are needed, which is less than three quarters.
+    Sparse(Object, u64),
+    /// Nothing in this hole is needed, unless it had users' entries.
+    Hole(Range<Offset>),
+}
+
+pub(super) fn overlap(one: &Range<Offset>, other: &Range<Offset>) -> Option<Range<Offset>> {
+    Some(one.start.max(other.start)..one.end.min(other.end)).filter(|it| !it.is_empty())
+}
+
+pub(super) fn is_pinned(range: &Range<Offset>, pins: &[Range<Offset>]) -> bool {
+    pins.iter().any(|pin| overlap(pin, range).is_some())
+}
+
+impl Wanted {
+    /// Sorts the needed ranges, and joins those that overlap.
+    pub(super) fn in_order(mut self) -> Self {
+        self.needed.sort_unstable_by_key(|it| it.start);
+        self.needed.dedup_by(|next, last| {
+            let joins = next.start <= last.end;
+            if joins {
+                last.end = last.end.max(next.end);
+            }
+            joins
+        });
+        self
+    }
+
+    /// The needed parts of `range`, in order.
+    pub(super) fn needed_in(&self, range: Range<Offset>) -> impl Iterator<Item = Range<Offset>> {
+        let later = &self.needed[self.needed.partition_point(|it| it.end <= range.start)..];
+        later.iter().map_while(move |it| overlap(it, &range))
+    }
+}
+
+/// What lies wholly before the floor, oldest first. The last segment stays, since archivers continue
+/// from it.
+pub(super) fn candidates(
+    contents: &Contents,
+    wanted: &Wanted,
+    pins: &[Range<Offset>],
+) -> Vec<Candidate> {
+    let floor = wanted.floor.min(contents.last().map_or(Offset::ZERO, |it| it.base));
+    let is_free = |range: &Range<Offset>| range.end <= floor && !is_pinned(range, pins);
+    let needed = |range| wanted.needed_in(range).map(|it| (it.end - it.start).get()).sum::<u64>();
+    let newest = contents.objects().chunk_by(|a, b| a.base == b.base).filter_map(|segment| {
+        segment.iter().filter(|it| it.is_sealed()).max_by_key(|it| it.form).copied()
+    });
+    let markers = Markers::of(contents);
+    let open = newest.filter(|it| is_free(&it.range()) && markers.covering(it).is_none());
+    let objects = open.filter_map(|object| match needed(object.range()) {
+        0 => Some(Candidate::Dead(object)),
+        // A statement for a later point must not be replaced by one that keeps more.
+        _ if object.statement().is_some_and(|it| it.point >= wanted.point) => None,
+        bytes => (bytes < object.size() / 4 * 3).then_some(Candidate::Sparse(object, bytes)),
+    });
+    let holes = contents.holes().into_iter().filter(|it| is_free(it) && needed(it.clone()) == 0);
+    objects.chain(holes.map(Candidate::Hole)).collect()
+}
+
+/// The objects that say that a range is gone, in order. Each comes with the furthest end so far.
+struct Markers(Vec<(Object, Offset)>);
+
+impl Markers {
+    fn of(contents: &Contents) -> Self {
+        let with_reach = contents.gone().iter().scan(Offset::ZERO, |reach, it| {
+            *reach = it.to.max(*reach);
+            Some((*it, *reach))
+        });
+        Self(with_reach.collect())
+    }
+
+    /// Another object that says that all of this one is gone. Of two such objects at most one covers
+    /// the other, so that two archivers never delete both.
+    fn covering(&self, object: &Object) -> Option<&Object> {
+        let earlier = &self.0[..self.0.partition_point(|(it, _)| it.from <= object.from)];
+        let says_as_much = |it: &Object| match (it.form, object.form) {
+            (Form::Gone(own), Form::Gone(other)) => own.and(other) == own && it != object,
+            _ => true,
+        };
+        let near = earlier.iter().rev().take_while(|(_, reach)| object.to <= *reach);
+        near.map(|(it, _)| it).find(|it| object.to <= it.to && says_as_much(it))
+    }
+}
+
+/// The objects that say that the `dead` ranges are gone. Each takes in its neighbours, so that their
+/// number does not grow with the age of the log.
+pub(super) fn markers(contents: &Contents, dead: Vec<(Range<Offset>, Statement)>) -> Vec<Object> {
+    let known = contents.gone().iter().filter_map(|it| Some((it.range(), it.statement()?)));
+    let mut all: Vec<_> = known.chain(dead).collect();
+    all.sort_by_key(|(range, _)| range.start);
+    all.dedup_by(|(next, says), (range, statement)| {
+        let joins = next.start <= range.end;
+        if joins {
+            (range.end, *statement) = (range.end.max(next.end), statement.and(*says));
+        }
+        joins
+    });
+    let all = all.into_iter().map(|(range, statement)| Object::of(range, Form::Gone(statement)));
+    all.filter(|it| contents.gone().binary_search(it).is_err()).collect()
+}
+
+/// Each object that another one has replaced, with that one.
+pub(super) fn replaced(contents: &Contents) -> Vec<(Object, Object)> {
+    let thinner = |object: &Object| {
+        let all = contents.around(object.base).iter().filter(|it| it.statement().is_some());
+        all.max_by_key(|it| it.form).filter(|it| !object.is_gone() && it.form > object.form)
+    };
+    let (all, markers) = (contents.all().into_iter(), Markers::of(contents));
+    all.filter_map(|it| Some((it, *markers.covering(&it).or_else(|| thinner(&it))?))).collect()
+}

@@ -1,0 +1,298 @@
+//! The names of the tests of the tier's rules begin with `tier_3_` and so on.
+
+use std::fs;
+
+use loglog_proto::entry::{OVERHEAD, Prefix, encode_into};
+use loglog_proto::header::SegmentHeader;
+use loglog_proto::service::{FIRST_SEQUENCE, marked};
+use loglog_proto::{ClusterId, Index, Sequence, Term, WriterId, crc32c};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use tempfile::TempDir;
+
+use super::*;
+use crate::object::Form;
+use crate::origin::Origin;
+use crate::store::Store;
+
+const ENTRY: u64 = 1000;
+const SEGMENT: u64 = 10 * ENTRY;
+
+const fn at(offset: u64) -> Offset {
+    Offset::new(offset)
+}
+
+/// A folder with an archive, and the bytes of its log.
+struct Sample {
+    folder: TempDir,
+    log: Vec<u8>,
+}
+
+impl Sample {
+    /// Each letter is a segment, from number `first` on. `s` has only a service's entries. In `u` one
+    /// is a user's, and in `h` one is history.
+    async fn of(cluster: u64, first: u64, segments: &str) -> Self {
+        let (folder, cluster) = (tempfile::tempdir().unwrap(), ClusterId::new(cluster).unwrap());
+        let mut sample =
+            Self { folder, log: vec![0; at(first * SEGMENT).get().try_into().unwrap()] };
+        let store = Store::open(sample.url()).unwrap();
+        store
+            .describe(&Description { cluster, level: 2, segment_bytes_max: SEGMENT })
+            .await
+            .unwrap();
+        for (number, kind) in (first..).zip(segments.chars()) {
+            let (base, term) = (at(number * SEGMENT), Term::new(1));
+            let base_index = Index::new(number * 10 + 2);
+            let header =
+                SegmentHeader { cluster, base_offset: base, base_index, term, previous_term: term };
+            let mut bytes = Vec::new();
+            for (entry, offset) in (0..10).map(|it| (it, base + Length::new(it * ENTRY))) {
+                let (writer, sequence) = match (kind, entry) {
+                    ('u', 7) => (WriterId::new(1), Sequence::new(1)),
+                    _ => (marked(WriterId::new(1)), FIRST_SEQUENCE),
+                };
+                let mut payload =
+                    Named::header("bank", if (kind, entry) == ('h', 7) { HISTORY } else { 1 });
+                payload.resize(
+                    Length::new(ENTRY).as_usize() - OVERHEAD,
+                    (number * 10 + entry).to_le_bytes()[0],
+                );
+                let payload_len = payload.len().try_into().unwrap();
+                let prefix = Prefix {
+                    kind: Kind::Data,
+                    last_of_batch: true,
+                    payload_len,
+                    term: term.tag(),
+                    writer,
+                    sequence,
+                };
+                encode_into(&mut bytes, offset, &prefix, &payload, crc32c(&payload));
+            }
+            sample.log.extend(&bytes);
+            let object = Object::of(base..base + Length::new(SEGMENT), Form::Sealed);
+            store.put(&object, [&header.encode()[..], &bytes].concat().into()).await.unwrap();
+        }
+        sample
+    }
+
+    fn url(&self) -> &str {
+        self.folder.path().to_str().unwrap()
+    }
+
+    async fn open(&self) -> Archive {
+        Archive::open(self.url()).await.unwrap()
+    }
+
+    async fn expire(&self, wanted: Wanted) -> Result<(), ArchiveError> {
+        Expiry::default().round(&self.open().await, wanted).await
+    }
+
+    /// Each object's ending, and the numbers of its first segment and of the one behind its last.
+    async fn objects(&self) -> String {
+        let all = self.open().await.contents().all();
+        let show = |it: &Object| {
+            let ending = it.name().rsplit('.').next().unwrap().to_owned();
+            format!("{ending}{}-{}", it.from.get() / SEGMENT, it.to.get() / SEGMENT)
+        };
+        all.iter().map(show).collect::<Vec<_>>().join(" ")
+    }
+
+    async fn assert_has(&self, archive: &Archive, ranges: &[Range<Offset>]) {
+        for Range { start, end } in ranges.iter().cloned() {
+            let mut found = Vec::new();
+            while let next = start + Length::of(found.len())
+                && next < end
+            {
+                found.extend(archive.read(next, end - next).await.unwrap().1);
+            }
+            assert!(found == self.log[(start - at(0)).as_usize()..(end - at(0)).as_usize()]);
+        }
+    }
+
+    fn file(&self, ending: &str) -> std::path::PathBuf {
+        let files = fs::read_dir(&self.folder).unwrap().map(|it| it.unwrap().path());
+        files.filter(|it| it.to_str().unwrap().ends_with(ending)).min().unwrap()
+    }
+}
+
+/// All from segment `floor` on stays, and that is also the point.
+fn wanted(floor: u64, needed: &[(u64, u64)]) -> Wanted {
+    let needed = needed.iter().map(|(from, to)| at(*from)..at(*to)).collect();
+    Wanted { point: at(floor * SEGMENT), floor: at(floor * SEGMENT), needed, ..Wanted::default() }
+}
+
+#[tokio::test]
+async fn tier_3_dead_segments_go_wherever_they_lie_and_sparse_ones_keep_only_what_is_needed() {
+    let sample = Sample::of(1, 0, "ssssssss").await;
+    let first =
+        wanted(6, &[(10_000, 19_000), (40_500, 41_200), (47_000, 48_000), (41_000, 41_700)]);
+    sample.expire(first.clone()).await.unwrap();
+    assert_eq!(sample.objects().await, "gone0-1 seg1-2 gone2-4 thin4-5 gone5-6 seg6-7 seg7-8");
+    let archive = sample.open().await;
+    sample.assert_has(&archive, &first.needed).await;
+    assert_eq!(
+        archive.read_back(at(40_000)).await.unwrap(),
+        [at(40_500)..at(41_700), at(47_000)..at(48_000)]
+    );
+    assert_eq!((archive.unexpired_start(), archive.earliest_point()), (at(60_000), at(60_000)));
+    assert_eq!(archive.description().level, GAPS_IN_ARCHIVES);
+
+    sample.expire(wanted(7, &[(47_000, 48_000)])).await.unwrap();
+    assert_eq!(sample.objects().await, "gone0-4 thin4-5 gone5-7 seg7-8");
+    assert!(sample.open().await.stored_bytes() < SEGMENT + 1300);
+    sample.expire(wanted(8, &[])).await.unwrap();
+    assert_eq!(sample.objects().await, "gone0-7 seg7-8", "archivers continue from the last one");
+}
+
+#[tokio::test]
+async fn tier_3_users_entries_and_history_stay_unless_they_may_expire() {
+    let sample = Sample::of(1, 0, "suhsus").await;
+    sample.expire(wanted(5, &[(40_000, 41_000)])).await.unwrap();
+    assert_eq!(sample.objects().await, "gone0-1 seg1-2 seg2-3 gone3-4 seg4-5 seg5-6");
+    assert_eq!(sample.open().await.entries_start(), at(10_000));
+    sample.expire(Wanted { takes_entries: true, ..wanted(5, &[(10_000, 20_000)]) }).await.unwrap();
+    assert_eq!(sample.objects().await, "gone0-1 seg1-2 gone2-5 seg5-6");
+    assert_eq!(sample.open().await.entries_start(), at(50_000));
+}
+
+#[tokio::test]
+async fn tier_5_a_reader_tells_expired_bytes_from_lost_ones() {
+    let sample = Sample::of(1, 0, "ssssss").await;
+    sample.expire(wanted(5, &[(10_000, 11_000), (30_000, 40_000)])).await.unwrap();
+    let archive = sample.open().await;
+    assert_eq!(archive.holes(), []);
+    for offset in [0, 11_000, 25_000] {
+        let error = archive.read(at(offset), Length::new(1)).await.unwrap_err();
+        assert!(
+            matches!(error, ArchiveError::Expired { next, .. } if next == at(30_000)),
+            "{error}"
+        );
+    }
+    fs::remove_file(sample.file(".thin")).unwrap();
+    sample.expire(wanted(5, &[(30_000, 40_000)])).await.unwrap();
+    assert_eq!(sample.open().await.holes(), [at(10_000)..at(20_000)], "it may have had entries");
+    sample.expire(Wanted { takes_entries: true, ..wanted(5, &[(10_000, 10_001)]) }).await.unwrap();
+    assert_eq!(sample.open().await.holes(), [at(10_000)..at(20_000)], "it is still needed");
+    sample.expire(Wanted { takes_entries: true, ..wanted(5, &[]) }).await.unwrap();
+    assert_eq!(sample.objects().await, "gone0-5 seg5-6");
+}
+
+#[tokio::test(start_paused = true)]
+async fn tier_5_nothing_is_deleted_before_the_archive_has_said_so() {
+    let sample = Sample::of(1, 0, "sss").await;
+    let statement = Statement { point: at(20_000), takes_entries: false };
+    let marker = Object::of(at(0)..at(20_000), Form::Gone(statement));
+    fs::create_dir_all(sample.folder.path().join(marker.name()).join("in the way")).unwrap();
+    assert!(sample.expire(wanted(2, &[])).await.is_err());
+    assert_eq!(sample.objects().await, "seg0-1 seg1-2 seg2-3");
+}
+
+#[tokio::test]
+async fn tier_6_a_segment_stays_while_its_thin_copy_is_damaged() {
+    let sample = Sample::of(1, 0, "ss").await;
+    let (segment, needs) = (sample.file(".seg"), wanted(1, &[(1000, 2000)]));
+    let whole = fs::read(&segment).unwrap();
+    sample.expire(needs.clone()).await.unwrap();
+    let (thin, sound) = (sample.file(".thin"), fs::read(sample.file(".thin")).unwrap());
+    for position in (0..sound.len()).filter(|it| *it < 100 || it % 97 == 0) {
+        let mut rotten = sound.clone();
+        rotten[position] ^= 1;
+        fs::write(&thin, rotten).unwrap();
+        assert!(sample.open().await.read_back(at(0)).await.is_err(), "byte {position}");
+    }
+    fs::write(&segment, whole).unwrap();
+    assert!(matches!(sample.expire(needs.clone()).await, Err(ArchiveError::Damaged { .. })));
+    sample.assert_has(&sample.open().await, &needs.needed).await;
+    sample.expire(needs.clone()).await.unwrap();
+    assert_eq!(sample.objects().await, "thin0-1 seg1-2");
+    sample.assert_has(&sample.open().await, &needs.needed).await;
+}
+
+#[tokio::test]
+async fn tier_7_a_restored_log_pins_its_origin_until_it_has_taken_all_over() {
+    let (old, new) = (Sample::of(1, 0, "sssssss").await, Sample::of(2, 5, "s").await);
+    let needs = wanted(4, &[(10_000, 11_000), (30_000, 40_000)]);
+    old.expire(needs.clone()).await.unwrap();
+    let [cluster, holder] = [1, 2].map(|it| ClusterId::new(it).unwrap());
+    let origin = Origin {
+        url: old.url().to_owned(),
+        cluster,
+        from: at(10_000),
+        to: at(50_000),
+        point: at(55_000),
+    };
+    origin.pin(holder).await.unwrap();
+    Store::open(new.url()).unwrap().set_origin(&origin).await.unwrap();
+
+    old.expire(wanted(6, &[])).await.unwrap();
+    assert_eq!(old.objects().await, "gone0-1 thin1-2 gone2-3 seg3-4 seg4-5 gone5-6 seg6-7");
+    old.assert_has(&new.open().await, &needs.needed).await;
+    origin.take_over(new.url()).await.unwrap();
+    old.expire(wanted(6, &[])).await.unwrap();
+    assert_eq!(old.objects().await, "gone0-6 seg6-7");
+    assert_eq!(new.objects().await, "thin1-2 gone2-3 seg3-4 seg4-5 seg5-6");
+    old.assert_has(&new.open().await, &needs.needed).await;
+}
+
+#[tokio::test]
+async fn tier_7_nothing_expires_while_a_restore_loads_the_log() {
+    let (sample, holder) = (Sample::of(1, 0, "sss").await, ClusterId::new(2).unwrap());
+    let archive = sample.open().await;
+    archive.pin(holder).await.unwrap();
+    sample.expire(wanted(2, &[])).await.unwrap();
+    assert_eq!(sample.objects().await, "seg0-1 seg1-2 seg2-3");
+    archive.unpin(holder).await.unwrap();
+    sample.expire(wanted(2, &[])).await.unwrap();
+    assert_eq!(sample.objects().await, "gone0-2 seg2-3");
+}
+
+#[tokio::test]
+async fn tier_7_what_has_expired_for_a_later_point_is_a_hole_to_the_restored_log() {
+    let (old, new) = (Sample::of(1, 0, "sssss").await, Sample::of(2, 3, "s").await);
+    let [cluster, holder] = [1, 2].map(|it| ClusterId::new(it).unwrap());
+    let origin = Origin {
+        url: old.url().to_owned(),
+        cluster,
+        from: at(0),
+        to: at(30_000),
+        point: at(35_000),
+    };
+    origin.pin(holder).await.unwrap();
+    Store::open(new.url()).unwrap().set_origin(&origin).await.unwrap();
+    old.expire(Wanted { now: Duration::MAX, ..wanted(4, &[(0, 11_000)]) }).await.unwrap();
+    assert_eq!(new.open().await.holes(), [at(10_000)..at(30_000)]);
+    assert!(matches!(origin.take_over(new.url()).await, Err(ArchiveError::Hole { .. })));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    /// Each range is needed up to some point. Each step: an archiver, whether it lists first, and
+    /// how far its point moves.
+    #[test]
+    fn s44_tier_4_archivers_with_old_listings_and_old_points_only_keep_too_much(
+        ranges in vec((0..110_000u64, 1..9000u64, 0..16u64), 0..24),
+        steps in vec((0..2usize, any::<bool>(), 0..4u64), 1..10),
+    ) {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        runtime.block_on(async {
+            let sample = Sample::of(1, 0, &"s".repeat(12)).await;
+            let at_point = |point: u64| {
+                let live = ranges.iter().filter(|it| it.2 >= point).map(|it| (it.0, it.0 + it.1));
+                wanted(point, &live.collect::<Vec<_>>())
+            };
+            let (mut listings, mut points) = ([sample.open().await, sample.open().await], [0, 0]);
+            for (archiver, lists, step) in steps {
+                if lists {
+                    listings[archiver] = sample.open().await;
+                }
+                points[archiver] = (points[archiver] + step).min(11);
+                Expiry::default().round(&listings[archiver], at_point(points[archiver])).await.unwrap();
+                let (archive, newest) = (sample.open().await, at_point(points[0].max(points[1])));
+                assert_eq!(archive.holes(), []);
+                assert!(archive.earliest_point() <= newest.point);
+                sample.assert_has(&archive, &[newest.needed, vec![newest.floor..at(120_000)]].concat()).await;
+            }
+        });
+    }
+}
