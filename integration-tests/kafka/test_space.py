@@ -49,6 +49,12 @@ def ask(gateway, method, stream, body="", **headers):
         return answer
 
 
+def purge(gateway, stream):
+    """A stream that is only deleted keeps its data for a day."""
+    ask(gateway, "DELETE", stream)
+    ask_http(gateway.address, f"/streams/purge?name={stream}", "POST")
+
+
 def node_metric(cluster, name, node=1):
     text = ask_http(f"{cluster.host}:{19300 + node}", "/metrics")[1]
     return float(text.partition(f"\nloglog_{name} ")[2].partition("\n")[0])
@@ -65,7 +71,7 @@ class QuickTrims(Case):
 
         def is_trimmed():
             ask(web, "PUT", "scratch", VALUE * 3)
-            ask(web, "DELETE", "scratch")
+            purge(web, "scratch")
             return node_metric(cluster, "start_offset") >= end
 
         until("the trim", is_trimmed)
@@ -88,7 +94,7 @@ class Pins(Case):
 
     def pass_a_stream(self):
         ask(self.web, "PUT", "scratch", VALUE * 8)
-        ask(self.web, "DELETE", "scratch")
+        purge(self.web, "scratch")
 
     def turn_over(self, pass_data):
         end = self.end() + 2 * MIB

@@ -53,10 +53,17 @@ impl Site {
         let end = self.end();
         until("the log has turned over", DEADLINE, || {
             gateway.ask("PUT", "scratch", TEXT, &"x".repeat(60_000));
-            gateway.ask("DELETE", "scratch", "", "");
+            purge(gateway, "scratch");
             block_on(self.log.ends()).unwrap().start >= end
         });
     }
+}
+
+/// A stream that is only deleted keeps its data for a day.
+fn purge(gateway: &Gateway, name: &str) {
+    assert_eq!(gateway.ask("DELETE", name, "", "").status, 204);
+    let purged = http::send(gateway.address(), "POST", &format!("/streams/purge?name={name}"), "");
+    assert_eq!(purged.status, 200, "{}", purged.body);
 }
 
 fn messages(all: &[String]) -> String {
@@ -83,7 +90,7 @@ fn streams_and_their_forks_outlive_copies_trims_kills_and_all_folders() {
         let (name, known) = (format!("s{step}"), model.keys().choose(rng).cloned());
         match (rng.random_range(0..10), known) {
             (0..2, Some(known)) if model.len() > 4 => {
-                assert_eq!(gateway.ask("DELETE", &known, "", "").status, 204);
+                purge(gateway, &known);
                 model.remove(&known);
             }
             (2, Some(known)) if appends.contains_key(&known) => {
@@ -118,7 +125,7 @@ fn streams_and_their_forks_outlive_copies_trims_kills_and_all_folders() {
     gateways.clear();
     let last = site.start("empty");
     assert_has(&last, &model);
-    model.keys().for_each(|name| drop(last.ask("DELETE", name, "", "")));
+    model.keys().for_each(|name| purge(&last, name));
     site.turn_over(&last);
     until("the space is free", DEADLINE, || {
         block_on(site.log.ends()).unwrap().length().get() < 4 * UNIT
@@ -161,7 +168,7 @@ fn rule_5_what_a_fork_has_read_stays_until_the_next_checkpoint() {
     assert_eq!(gateway.ask("PUT", "fork", &fork, "").status, 201);
     let (fork_end, live_bytes) = (site.end(), held().live_bytes);
     for name in ["fork", "source", "filler"] {
-        assert_eq!(gateway.ask("DELETE", name, "", "").status, 204);
+        purge(&gateway, name);
     }
     until("the cleaner has seen that", DEADLINE, || held().live_bytes < live_bytes / 10);
     let held = held();
@@ -266,7 +273,7 @@ fn rule_6_what_a_released_hold_has_lost_is_gone_and_health_names_the_stream() {
     assert_eq!(gateway.ask("GET", "ledger", "", "").status, 410);
     let health = || http::get(gateway.address(), "/health/ready").body;
     until("health names it", DEADLINE, || health().contains("/v1/stream/ledger has lost data"));
-    assert_eq!(gateway.ask("DELETE", "ledger", "", "").status, 204);
+    purge(&gateway, "ledger");
     until("health is well", DEADLINE, || health().trim() == "ready");
     assert_eq!(gateway.ask("GET", "sound", "", "").body, "small");
 }
@@ -289,7 +296,7 @@ fn users_neither_see_commands_nor_can_append_one_and_their_entries_stay() {
     let told = format!("the entry at offset {} is another program's", own.offset);
     until("health names the obstacle", DEADLINE, || {
         gateway.ask("PUT", "scratch", TEXT, &"x".repeat(60_000));
-        gateway.ask("DELETE", "scratch", "", "");
+        purge(&gateway, "scratch");
         http::get(gateway.address(), "/health/ready").body.contains(&told)
     });
     assert!(block_on(site.log.ends()).unwrap().start <= own.offset);
