@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
-use loglog_integration_tests::RawClient;
+use loglog_integration_tests::{RawClient, until};
 use rand::seq::SliceRandom as _;
 
-use crate::kit::access::{Certs, audited, hello, refusal, text};
+use crate::kit::access::{Certs, DEADLINE, audited, hello, refusal, text};
 
 /// Sends `each` unknown names and as many wrong tokens. Returns the logarithms of their times.
 pub(crate) fn guess(each: usize) -> [Vec<f64>; 2] {
@@ -31,6 +31,11 @@ pub(crate) fn guess(each: usize) -> [Vec<f64>; 2] {
     }
     let records = audited(&node, "are not known here").len() as u64;
     assert!(records <= 10 * (began.elapsed().as_secs() + 1), "{records}");
-    audited(&node, "refused more");
+    // The last of those that were left out are counted by the next refusal, or by "refused more".
+    until("a count of each refusal", DEADLINE, || {
+        let records = audited(&node, "left_out_before");
+        let left_out: u64 = records.iter().filter_map(|it| it["left_out_before"].as_u64()).sum();
+        left_out + audited(&node, "are not known here").len() as u64 == 2 * each as u64
+    });
     times
 }
