@@ -7,10 +7,11 @@ import shutil
 import signal
 import threading
 from collections import Counter
+from contextlib import closing, contextmanager, suppress
 
 from case import SECONDS, Case, send
 from cluster import Daemons, ask_http, until
-from confluent_kafka import KafkaError, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from test_space import ask
 
 
@@ -96,50 +97,85 @@ class QuickUndelete(Undo):
 
 
 class Undelete(Undo):
+    """The clients have their default settings."""
+
     def test_a_topic_is_deleted_under_running_clients_and_its_group_skips_nothing(self):
-        self.start(Daemons(3, ["kafka.auto_create=false", "kafka.group_delay=0s"]))
+        self.start(Daemons(3, ["kafka.auto_create=false"]))
         for protocol in "classic", "consumer":
             with self.subTest(protocol):
-                self.delete_under_clients(f"orders-{protocol}", protocol)
+                topic, acknowledged, read, errors = f"orders-{protocol}", set(), set(), []
+                self.create(topic)
+                stop_producer = self.produce(topic, acknowledged, errors)
+                with self.consume(topic, protocol, read):
+                    until("records", lambda it=read: len(it) > 100)
+                    self.user.admin("delete_topics", [topic])
+                    until("the producer to fail", lambda it=errors: it)
+                    self.loglog("topics", "undelete", topic)
+                    self.wait_for_more(acknowledged)
+                    stop_producer()
+                    self.wait_for_all(acknowledged, read)
 
-    def delete_under_clients(self, topic, protocol):
+    def test_a_running_producer_creates_the_topic_anew_and_no_record_is_lost(self):
+        self.start(Daemons(3))
+        acknowledged, read = set(), set()
+        self.create("orders")
+        stop_producer = self.produce("orders", acknowledged, [])
+        with self.consume("orders", "classic", read):
+            until("records", lambda: len(read) > 100)
+            self.user.admin("delete_topics", ["orders"])
+            until("the new topic", lambda: self.loglog("topics", "list"))
+            self.wait_for_more(acknowledged)
+            self.assertIn("--replace", self.refusal("topics", "undelete", "orders"))
+            self.assertIn("stop them", self.refusal("topics", "undelete", "orders", "--replace"))
+        self.loglog("topics", "undelete", "orders", "--replace")
+        self.loglog("topics", "undelete", "orders", "--as", "meanwhile")
+        meanwhile = {it.encode() for it in self.user.read("meanwhile").values()}
+        with self.consume("orders", "classic", read):
+            self.wait_for_more(acknowledged)
+            stop_producer()
+            self.wait_for_all(acknowledged - meanwhile, read)
+
+    def create(self, topic):
+        """A group without offsets would begin at the end."""
         self.user.create(topic, 3)
-        quick = {"topic_metadata_refresh_interval_ms": 300}
-        producer = self.user.producer(enable_idempotence=True, **quick)
-        numbers, acknowledged, read, errors = itertools.count(), set(), set(), []
+        self.loglog("groups", "reset", topic, "--topic", topic, "--to", "start", "--yes")
+
+    def wait_for_more(self, acknowledged):
+        before = len(acknowledged)
+        until("the producer to go on", lambda: len(acknowledged) > before + 200)
+
+    def wait_for_all(self, records, read):
+        until("the group to have all", lambda: records <= read, pause=0.2)
+
+    def produce(self, topic, acknowledged, errors):
+        producer, numbers = self.user.producer(), itertools.count()
 
         def note(error, record):
             errors.append(error) if error else acknowledged.add(record.value())
 
         def produce():
-            try:
+            with suppress(KafkaException):
                 producer.produce(topic, str(next(numbers)), on_delivery=note)
-            except Exception as error:  # noqa: BLE001
-                errors.append(error)
             producer.poll(0.005)
 
-        def consume():
-            # One at a time, so that the group lags when the topic goes.
-            record = consumer.poll(0.05)
-            if record and record.error():
-                errors.append(record.error())
-            elif record:
-                read.add(record.value())
-                consumer.commit(record)
+        stop = self.background(produce)
+        return lambda: (stop(), producer.flush(SECONDS))
 
-        with self.user.consumer(topic, group_protocol=protocol, **quick) as consumer:
+    @contextmanager
+    def consume(self, topic, protocol, read):
+        def consume():
+            record = consumer.poll(0.05)
+            if record and not record.error():
+                read.add(record.value())
+
+        settings = self.user._with(group_id=topic, group_protocol=protocol)
+        with closing(Consumer(settings)) as consumer:
             consumer.subscribe([topic])
-            stop_producer, stop_consumer = self.background(produce), self.background(consume)
-            until("records", lambda: len(read) > 100)
-            self.user.admin("delete_topics", [topic])
-            until("the clients to notice", lambda: errors)
-            self.loglog("topics", "undelete", topic)
-            before = len(acknowledged)
-            until("the producer to go on", lambda: len(acknowledged) > before + 200)
-            stop_producer()
-            producer.flush(SECONDS)
-            until("the group to have all", lambda: acknowledged <= read, pause=0.2)
-            stop_consumer()
+            stop = self.background(consume)
+            try:
+                yield
+            finally:
+                stop()
 
 
 class Cuts(Undo):
