@@ -190,6 +190,10 @@ impl Archiver {
         self.describe(answer.level, &segment).await?;
         let base = segment.base_offset;
         self.hold(base, answer.level, tell).await;
+        // In a busy log there may always be another sealed segment.
+        if archived >= Some(goal) && base >= goal {
+            return Ok(archived);
+        }
         tell(ArchiverEvent::Left(base.max(archived.unwrap_or(base))..goal));
         let object = match segment.is_sealed {
             true => Some(Object { base, from: base, to: segment.end, form: Form::Sealed }),

@@ -1,5 +1,6 @@
 //! Archives in stores as they are: with rules, refusals, outages and foreign objects.
 
+use std::cell::Cell;
 use std::fs::{self, File};
 use std::sync::Arc;
 use std::time::Instant;
@@ -209,6 +210,25 @@ fn a_folder_is_listed_only_when_somebody_else_has_changed_it() {
     assert!(files(&url, ".seg").len() > 5 && files(&url, ".part").len() <= 2);
     folder.set_modified(before - DEADLINE).unwrap();
     round(400..410).unwrap_err();
+}
+
+/// Expiry and the takeover after a restore begin only once a round has ended.
+#[test]
+fn a_round_ends_although_the_log_stays_segments_ahead() {
+    let dir = Scratch::new();
+    let (node, log) = dir.node("data", &[]);
+    let (url, runtime) = (dir.path("archive"), tokio::runtime::Runtime::new().unwrap());
+    let client = runtime.block_on(Client::connect(node.address())).unwrap();
+    let mut archiver = runtime.block_on(Archiver::new(client, &url, None)).unwrap();
+    let (goal, uploads) = (append(&log, 0..200), Cell::new(0));
+    let outrun = |_| {
+        if uploads.replace(uploads.get() + 1) < 20 {
+            std::thread::scope(|it| drop(it.spawn(|| append(&log, 0..100))));
+        }
+    };
+    assert!(runtime.block_on(archiver.round(outrun)).unwrap() >= goal);
+    assert!(uploads.get() <= 5, "{uploads:?}");
+    assert!(runtime.block_on(archiver.round(drop)).unwrap() > goal + loglog::Length::new(300_000));
 }
 
 #[test]
