@@ -8,9 +8,11 @@ mod plan;
 
 use std::collections::HashMap;
 use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use loglog_client::Entry;
 use loglog_client::checkpoint::{HISTORY, Named};
 use loglog_proto::entry::Kind;
@@ -29,6 +31,10 @@ use crate::thin::{self, Stretch};
 /// So many objects expire before the replaced ones are deleted, so that a long first round frees
 /// space as it goes.
 const STEP_OBJECTS: usize = 64;
+/// Expiry moves more bytes than the archiver does, so it keeps up only with several objects at once.
+const AT_ONCE_MAX: usize = 6;
+/// Unless they are larger than this together, since what is needed of each is in memory.
+const AT_ONCE_BYTES: u64 = 400 << 20;
 /// The entry that says where the last user's entry has ended lies within so many bytes of a base.
 const OPENING_BYTES: Length = Length::new(64 << 10);
 
@@ -51,7 +57,7 @@ pub struct Wanted {
 #[derive(Debug, Default)]
 pub struct Expiry {
     /// The objects that have stayed, each with the needed bytes from which on it stays again.
-    stays: HashMap<Object, u64>,
+    stays: Mutex<HashMap<Object, u64>>,
 }
 
 impl Expiry {
@@ -72,10 +78,12 @@ impl Expiry {
         let (pins, mut damage) = (pins(archive, wanted.now).await?, None);
         let candidates = plan::candidates(&archive.contents(), wanted, &pins);
         let known = archive.contents().objects().to_vec();
-        self.stays.retain(|object, _| known.binary_search(object).is_ok());
+        self.stays().retain(|object, _| known.binary_search(object).is_ok());
         let is_new = |it: &Candidate| match it {
-            Candidate::Dead(object) => self.stays.get(object) != Some(&0),
-            Candidate::Sparse(object, bytes) => self.stays.get(object).is_none_or(|it| bytes < it),
+            Candidate::Dead(object) => self.stays().get(object) != Some(&0),
+            Candidate::Sparse(object, bytes) => {
+                self.stays().get(object).is_none_or(|it| bytes < it)
+            }
             Candidate::Hole(_) => true,
         };
         let candidates: Vec<_> = candidates.into_iter().filter(is_new).collect();
@@ -83,11 +91,15 @@ impl Expiry {
             let description = Description { level: GAPS_IN_ARCHIVES, ..archive.description() };
             archive.store.describe(&description).await?;
         }
+        let at_once = at_once(&known);
         // The last step has no candidates, and deletes what earlier rounds have left.
         for step in candidates.chunks(STEP_OBJECTS).chain([&[][..]]) {
             let mut dead = Vec::new();
-            for candidate in step {
-                match self.try_candidate(archive, wanted, candidate).await {
+            let tries: Vec<_> =
+                step.iter().map(|it| self.try_candidate(archive, wanted, it)).collect();
+            let mut tries = stream::iter(tries).buffered(at_once);
+            while let Some(tried) = tries.next().await {
+                match tried {
                     Ok(found) => dead.extend(found),
                     // Another archiver was quicker.
                     Err(ArchiveError::Gone { .. } | ArchiveError::Expired { .. }) => {}
@@ -100,14 +112,18 @@ impl Expiry {
                 archive.store.put(&marker, Bytes::new()).await?;
                 archive.contents().insert(marker);
             }
-            delete_replaced(archive, wanted.now).await?;
+            delete_replaced(archive, wanted.now, at_once).await?;
         }
         damage.map_or(Ok(()), Err)
     }
 
+    fn stays(&self) -> MutexGuard<'_, HashMap<Object, u64>> {
+        self.stays.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Thins a sparse object out. For a dead one or a hole, it returns what a marker must say.
     async fn try_candidate(
-        &mut self,
+        &self,
         archive: &Archive,
         wanted: &Wanted,
         candidate: &Candidate,
@@ -136,7 +152,7 @@ impl Expiry {
             kept => kept?,
         };
         let Some(kept) = kept else {
-            self.stays.insert(*object, 0);
+            self.stays().insert(*object, 0);
             return Ok(None);
         };
         if kept.is_empty() {
@@ -148,11 +164,16 @@ impl Expiry {
         if thin.size() < object.size() / 8 * 7 {
             archive.store.put(&thin, bytes).await?;
             archive.contents().insert(thin);
-            self.stays.insert(thin, needed_bytes / 4 * 3 + 1);
+            self.stays().insert(thin, needed_bytes / 4 * 3 + 1);
         }
-        self.stays.insert(*object, needed_bytes / 4 * 3 + 1);
+        self.stays().insert(*object, needed_bytes / 4 * 3 + 1);
         Ok(None)
     }
+}
+
+fn at_once(objects: &[Object]) -> usize {
+    let largest = objects.iter().map(Object::size).fold(1, u64::max);
+    Length::new(AT_ONCE_BYTES / largest).as_usize().clamp(1, AT_ONCE_MAX)
 }
 
 /// The ranges that restored logs need. It deletes the pins that have ended.
@@ -223,10 +244,23 @@ async fn had_no_users_entry(archive: &Archive, lost: &Range<Offset>) -> Result<b
 
 /// A restore pins first and lists then, while expiry states first and looks for pins then. So the
 /// restore sees each statement that costs it an object.
-async fn delete_replaced(archive: &Archive, now: Duration) -> Result<(), ArchiveError> {
-    let replaced = plan::replaced(&archive.contents());
+async fn delete_replaced(
+    archive: &Archive,
+    now: Duration,
+    at_once: usize,
+) -> Result<(), ArchiveError> {
+    let mut replaced = plan::replaced(&archive.contents());
     let pins = if replaced.is_empty() { Vec::new() } else { pins(archive, now).await? };
-    for (object, by) in replaced.iter().filter(|(it, _)| !plan::is_pinned(&it.range(), &pins)) {
+    replaced.retain(|(it, _)| !plan::is_pinned(&it.range(), &pins));
+    // Those of one segment go in turn, since one may be needed to make another again.
+    let each: Vec<_> =
+        replaced.chunk_by(|a, b| a.0.base == b.0.base).map(|it| delete(archive, it)).collect();
+    stream::iter(each).buffered(at_once).try_collect().await
+}
+
+/// Deletes each object that is `replaced` by another.
+async fn delete(archive: &Archive, replaced: &[(Object, Object)]) -> Result<(), ArchiveError> {
+    for (object, by) in replaced {
         // The old object goes only once the store is known to have the new one without damage.
         if !by.is_gone() {
             match archive.stretches(by).await {

@@ -133,6 +133,17 @@ impl Reporter {
         });
     }
 
+    /// A round of expiry has been running for so `long`.
+    pub(crate) fn note_slow_expiry(&self, long: Duration) {
+        let problem = format!(
+            "the archive shrinks too slowly: a round of expiry takes over {}",
+            loglog::units::format_duration(long)
+        );
+        let cure = "wait if archive.keep is new. Otherwise check the line to the store, which must carry each segment twice";
+        self.state.borrow_mut().expiry =
+            Some(Trouble::warning("archive_expiry_fails", "archive", problem, cure));
+    }
+
     /// Whether a round has succeeded.
     pub(crate) fn has_archived(&self) -> bool {
         self.state.borrow().reaches.is_some()

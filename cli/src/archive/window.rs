@@ -17,6 +17,9 @@ use super::needs::of_checkpoint;
 /// few segments.
 const PAUSES: Range<Duration> = Duration::from_secs(1)..Duration::from_secs(3600);
 
+/// A round may take so long in any window.
+const ROUND_MAX_MIN: Duration = Duration::from_secs(300);
+
 /// How far back a restore must be able to go.
 #[derive(Clone, Copy, Debug)]
 pub struct Window {
@@ -37,6 +40,12 @@ pub struct Expirer {
 }
 
 impl Window {
+    /// If rounds take longer, the bucket holds much more than the window needs.
+    #[must_use]
+    pub fn round_max(self) -> Duration {
+        (self.length / 2).max(ROUND_MAX_MIN)
+    }
+
     #[must_use]
     pub fn pause(self) -> Duration {
         (self.length / 16).clamp(PAUSES.start, PAUSES.end)

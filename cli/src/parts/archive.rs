@@ -176,7 +176,16 @@ impl Archiving {
         }
         let (mut expirer, mut failures) = (Expirer::new(window), 0);
         loop {
-            let error = expirer.round(log, &self.url).await.err();
+            let overdue = async {
+                sleep(window.round_max()).await;
+                reporter.note_slow_expiry(window.round_max());
+                std::future::pending().await
+            };
+            let error = tokio::select! {
+                biased;
+                ended = expirer.round(log, &self.url) => ended.err(),
+                never = overdue => never,
+            };
             failures = if error.is_some() { failures + 1 } else { 0 };
             reporter.note_expiry(error.as_ref().filter(|_| failures >= EXPIRY_FAILURES_TOLD));
             // A round may download much before it fails, so a lasting failure slows the attempts.
