@@ -21,7 +21,7 @@ const SLOTS: usize = 64;
 const SLOT_BYTES: u64 = 1 << 20;
 /// Nothing is read ahead of a run while so many downloads have not ended.
 const PENDING_MAX: usize = 16;
-const KEPT_BYTES_MAX: usize = 160 << 20;
+const KEPT_BYTES_MAX: usize = 256 << 20;
 /// Downloads expire, so that an idle reader holds no memory, and sees an object that was repaired.
 const KEPT_FOR: Duration = Duration::from_secs(60);
 /// A download is sized to take one to four times as long, so that only silence makes a client give

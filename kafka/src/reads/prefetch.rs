@@ -15,10 +15,10 @@ use crate::gateway::Gateway;
 use crate::state::topics::PartitionId;
 
 /// All replays of a gateway share these bytes. The archive's cache has room for them, and for as
-/// many that were served after they came.
-const BYTES_MAX: usize = 64 << 20;
+/// many that were served after they came. Half of them must last while the other half comes.
+const BYTES_MAX: usize = 112 << 20;
 /// More blocks than fit into that, unless they are tiny.
-const REMEMBERED_MAX: usize = 256;
+const REMEMBERED_MAX: usize = 512;
 /// Neighbours share a download of up to this size, since each request costs time and money.
 const JOINED_BYTES_MAX: u64 = 4 << 20;
 /// The headers of entries lie between them.
@@ -139,7 +139,7 @@ mod tests {
     fn a_replay_gets_ever_further_ahead_and_a_client_that_seeks_does_not() {
         let prefetch = &mut Prefetch::default();
         assert_eq!(begun(prefetch, 0..8), [1, 2, 3, 5, 9, 17, 33, 0]);
-        assert_eq!(begun(prefetch, (1..8).map(|it| it * 100)), [33, 17, 9, 5, 3, 2, 1]);
+        assert_eq!(begun(prefetch, (1..8).map(|it| it * 100)), [57, 29, 15, 8, 4, 2, 1]);
     }
 
     #[test]
@@ -148,7 +148,7 @@ mod tests {
         let mut four =
             [(); 4].map(|()| Prefetch { share: Some(all.clone()), ..Prefetch::default() });
         let ahead = begun(&mut four[0], 0..100).iter().sum::<usize>() - 99;
-        assert!((8..=17).contains(&ahead), "{ahead}");
+        assert!((14..=29).contains(&ahead), "{ahead}");
     }
 
     #[test]
