@@ -42,8 +42,8 @@ class Archived(Case):
         self.write(count, size)
         until("the tier", lambda: self.described()["archived_bytes"] > count * size / 2, pause=0.3)
 
-    def described(self):
-        return json.loads(self.cluster.loglog("topics", "describe", "clicks", "--json").stdout)
+    def described(self, topic="clicks"):
+        return json.loads(self.cluster.loglog("topics", "describe", topic, "--json").stdout)
 
     def restore(self, *more):
         """The node then has a directory from the old archive, and no archive."""
@@ -90,6 +90,14 @@ class Tier(Archived):
 
         until("a trim of all that was restored", has_turned_over)
         self.assert_all_records()
+
+    def test_a_topic_keeps_on_the_nodes_what_its_local_limit_asks_for(self):
+        self.begin("segment.bytes_max=256 KiB", "archive.serve=true")
+        self.user.create("recent", **{**TIERED, "local_retention_bytes": 1 << 20})
+        self.user.write("recent", [value(0, 50_000)] * 4, batch_num_messages=1)
+        self.fill(400, 20_000)
+        self.assertGreater(node_metric(self.cluster, "start_offset"), 4_000_000)
+        self.assertEqual(self.described("recent")["archived_bytes"], 0)
 
     def test_a_restore_from_the_hold_serves_older_records_and_takes_them_over(self):
         # The last 256 MiB are always restored.

@@ -70,6 +70,10 @@ class Store:
             if len(page) < 1000:
                 return found
 
+    def remove(self, prefix):
+        ask_http(f"{self.host}:8888", f"/buckets/logs/{prefix}?recursive=true", "DELETE", 600)
+        self.vacuum()
+
     def vacuum(self):
         """It frees the space of deleted objects only every quarter of an hour by itself."""
         with suppress(OSError):
@@ -151,7 +155,8 @@ class Writer:
 
     def __init__(self, cluster):
         user, self.ends, self.bytes = User(cluster.bootstrap), {}, 0
-        self.producer = user.producer(enable_idempotence=True, delivery_report_only_error=True)
+        # This keeps the order, too. With idempotence librdkafka spins, and takes half a core.
+        self.producer = user.producer(max_in_flight=1, delivery_report_only_error=True)
         self.errors, self.turn = [], 0
 
     def write(self, topic, size, partitions=PARTITIONS):
@@ -164,9 +169,8 @@ class Writer:
             value = b"%016d" % (offset - 1) + NOISE
             self.producer.produce(topic, value, key, place[1], on_delivery=self.note)
             self.bytes += len(value)
-        self.producer.poll(0)
-        while len(self.producer) * len(NOISE) > 32 * MIB:
-            self.producer.poll(0.005)
+            while len(self.producer) * len(NOISE) > 16 * MIB:
+                self.producer.poll(0.005)
 
     def note(self, error, _):
         self.errors.append(error)
@@ -283,10 +287,12 @@ def keep(options):
                 "x" * MIB,
             )
             print(f"restored: the first record after {first:.1f} s, and all are there")
+        store.remove("new")
         for end, ends in points:
             arguments = ["s3://logs/old", "--from", "hold", "--end", end]
             with daemons(1, f"at-{end}", restore=arguments) as cluster:
                 verify(cluster, ends)
+            store.remove(f"at-{end}")
             print(f"the restore up to offset {end} is exact")
 
 
