@@ -122,11 +122,16 @@ async fn repeat(
         if let Some(connection) = asked {
             go_elsewhere(hub, route, &connection, &error);
         }
-        if let (Error::TimedOut { .. }, RequestBody::Read(read)) = (&error, &mut body) {
+        let limit = match &mut body {
+            RequestBody::Read(read) => Some(&mut read.limit),
+            RequestBody::Gather(gather) => Some(&mut gather.limit),
+            _ => None,
+        };
+        if let (Error::TimedOut { .. }, Some(limit)) = (&error, limit) {
             // On a slow line, a smaller answer arrives in time.
             let mut window = hub.window();
-            window.answered(read.limit, patience);
-            read.limit = read.limit.min(window.bytes());
+            window.answered(*limit, patience);
+            *limit = window.bytes().min(*limit);
         }
         *last = Some(error);
         let pause = backoff::seek(failures, &mut rand::rng());

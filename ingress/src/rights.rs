@@ -121,9 +121,10 @@ impl Right {
 fn needs(body: &RequestBody) -> Option<Right> {
     match body {
         RequestBody::Hello { .. } | RequestBody::End { .. } | RequestBody::Status => None,
-        RequestBody::Read(_) | RequestBody::Check { .. } | RequestBody::OpenCursor(_) => {
-            Some(Right::Read)
-        }
+        RequestBody::Read(_)
+        | RequestBody::Gather(_)
+        | RequestBody::Check { .. }
+        | RequestBody::OpenCursor(_) => Some(Right::Read),
         RequestBody::Upload(_) | RequestBody::Append(_) => Some(Right::Append),
         RequestBody::Fault { .. } => Some(Right::Manage),
         RequestBody::Manage(manage) => needs_to_manage(manage),

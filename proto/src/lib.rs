@@ -11,6 +11,7 @@ pub mod entry;
 pub mod error;
 mod floats;
 pub mod frame;
+pub mod gather;
 pub mod header;
 pub mod health;
 pub mod holds;

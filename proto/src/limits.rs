@@ -37,6 +37,9 @@ pub const POSITION_MAX: u64 = 1 << 62;
 /// The most bytes that one read returns. The welcome tells it to clients.
 pub const READ_BYTES_MAX: usize = 4 << 20;
 
+/// The most ranges of one [gather](crate::gather).
+pub const GATHERED_RANGES_MAX: usize = 256;
+
 pub const READ_WAIT_MS_MAX: u64 = 60_000;
 
 /// How many of a writer's last sequences a node remembers (S27), and so how many appends a writer

@@ -74,6 +74,15 @@ fn requests() -> Vec<(RequestBody, &'static str)> {
             "00000015 9a 03 09 07 00 ce9a71bb4c 01 cd012c c0 ce9a71bb4c c0",
         ),
         (RequestBody::Read(read), "0000000d 96 04 09 40 ce00010000 cd03e8 c0"),
+        (
+            RequestBody::Gather(Box::new(crate::gather::Gather {
+                ranges: vec![Offset::new(300)..Offset::new(305), Offset::new(1)..Offset::new(3)],
+                limit: 7,
+                wait_ms: 0,
+                is_dense: true,
+            })),
+            "00000020 96 0d 09 c418 000000000000012c 00000005 0000000000000001 00000002 07 00 c3",
+        ),
         (RequestBody::End { linearizable: true }, "00000004 93 05 09 c3"),
         (RequestBody::Status, "00000003 92 06 09"),
         (RequestBody::Fault { actor: "a".into(), how: "b".into() }, "00000007 94 07 09 a161 a162"),

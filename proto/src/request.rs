@@ -7,10 +7,11 @@ use bytes::{Bytes, BytesMut};
 use crate::certificates::Token;
 use crate::crc32c;
 use crate::frame::{FrameError, Reader, Writer};
+use crate::gather::Gather;
 use crate::holds::HoldRequest;
 use crate::ids::{ClusterId, RequestId, Sequence, WriterId};
 use crate::legacy;
-use crate::limits::{PAYLOAD_BYTES_MAX, WRITER_SEQUENCES_MAX};
+use crate::limits::{GATHERED_RANGES_MAX, PAYLOAD_BYTES_MAX, WRITER_SEQUENCES_MAX};
 use crate::manage::Manage;
 use crate::parts::PartsRequest;
 use crate::position::Offset;
@@ -38,6 +39,8 @@ pub(crate) mod kind {
     pub(crate) const OPEN_CURSOR: u8 = 10;
     pub(crate) const HOLDS: u8 = 11;
     pub(crate) const PARTS: u8 = 12;
+    /// It is answered as a read.
+    pub(crate) const GATHER: u8 = 13;
     pub(crate) const REPLY: u8 = 64;
     pub(crate) const REFUSED: u8 = 127;
 }
@@ -89,6 +92,7 @@ pub enum RequestBody {
     OpenCursor(OpenCursor),
     Holds(Box<HoldRequest>),
     Parts(Box<PartsRequest>),
+    Gather(Box<Gather>),
 }
 
 /// Asks for a cursor's position, and creates the cursor if its name is new. The leader does both in
@@ -180,6 +184,8 @@ pub enum BadRequest {
          and sequences below 2^64"
     )]
     Parts,
+    #[error("a gather needs 1 to {GATHERED_RANGES_MAX} ranges that are not empty")]
+    Ranges,
 }
 
 impl Upload {
@@ -320,6 +326,15 @@ impl Request {
                 to.optional(read.min_end.map(Offset::get));
                 to.finish();
             }
+            RequestBody::Gather(gather) => {
+                let (mut to, ranges) = (begin(out, kind::GATHER, 4), gather.encode_ranges());
+                to.payload_head(ranges.len());
+                to.raw(&ranges);
+                to.uint(gather.limit);
+                to.uint(gather.wait_ms);
+                to.bool(gather.is_dense);
+                to.finish();
+            }
             RequestBody::End { linearizable } => {
                 let mut to = begin(out, kind::END, 1);
                 to.bool(*linearizable);
@@ -379,6 +394,7 @@ impl Request {
             | kind::OPEN_CURSOR
             | kind::HOLDS
             | kind::PARTS
+            | kind::GATHER
                 if frame.len() > SMALL_BYTES_MAX =>
             {
                 let message =
@@ -444,6 +460,16 @@ impl Request {
                     min_end: from.optional("minimal end")?.map(Offset::new),
                 })
             }
+            kind::GATHER => {
+                from.expect(4)?;
+                let ranges = Gather::decode_ranges(from.bin("ranges")?);
+                RequestBody::Gather(Box::new(Gather {
+                    ranges: ranges.ok_or_else(|| from.malformed(BadRequest::Ranges.to_string()))?,
+                    limit: from.uint("limit")?,
+                    wait_ms: from.uint("wait")?,
+                    is_dense: from.bool("dense")?,
+                }))
+            }
             kind::END => {
                 from.expect(1)?;
                 RequestBody::End { linearizable: from.bool("linearizable")? }
@@ -506,6 +532,7 @@ impl RequestBody {
         let writer = match self {
             Self::Append(append) => append.writer,
             Self::Upload(upload) => upload.writer,
+            Self::Gather(gather) if !gather.has_valid_ranges() => return Err(BadRequest::Ranges),
             _ => return Ok(()),
         };
         if writer == WriterId::NONE {

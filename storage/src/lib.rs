@@ -19,6 +19,7 @@ pub mod check;
 pub mod dir;
 pub mod error;
 mod frame;
+mod gather;
 pub mod inspect;
 pub mod install;
 pub mod keeper;

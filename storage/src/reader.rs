@@ -175,7 +175,7 @@ impl LogReader {
 
     /// The bytes, if they are in memory. They are copied without the lock, which the
     /// writer also needs.
-    fn in_memory(&self, offset: Offset, len: usize, copied_max: usize) -> Option<Bytes> {
+    pub(crate) fn in_memory(&self, offset: Offset, len: usize, copied_max: usize) -> Option<Bytes> {
         let found = self.shared.tail().find(offset, len);
         found?.bytes(copied_max)
     }
@@ -192,7 +192,7 @@ impl LogReader {
         Ok(Some(Located { file, position: position(segment.header.base_offset, offset), len }))
     }
 
-    fn find(
+    pub(crate) fn find(
         &self,
         offset: Offset,
         max: usize,
@@ -215,7 +215,11 @@ impl LogReader {
     }
 
     /// A segment's file, which stays open for the next reader.
-    fn open(&self, segment: &Segment, offset: Offset) -> Result<Arc<dyn VfsFile>, ReadError> {
+    pub(crate) fn open(
+        &self,
+        segment: &Segment,
+        offset: Offset,
+    ) -> Result<Arc<dyn VfsFile>, ReadError> {
         self.opened(self.shared.open_to_read(segment), segment, offset)
     }
 

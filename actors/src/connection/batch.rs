@@ -150,6 +150,7 @@ pub(super) fn cost(request: &Request) -> (usize, usize) {
         | RequestBody::Holds(_)
         | RequestBody::Parts(_)
         | RequestBody::Read(_)
+        | RequestBody::Gather(_)
         | RequestBody::End { linearizable: false }
         | RequestBody::Status
         | RequestBody::Fault { .. } => (0, 0),

@@ -105,7 +105,8 @@ impl Connection {
                     self.in_flight += 1;
                     uploads.push((Ticket::new(&route, id), upload));
                 }
-                RequestBody::Read(read) => self.open_read(id, read),
+                RequestBody::Read(read) => self.open_read(id, read, None),
+                RequestBody::Gather(gather) => self.open_read(id, gather.as_read(), Some(gather)),
                 RequestBody::End { linearizable: true } => {
                     self.in_flight += 1;
                     ends.push(Ticket::new(&route, id));

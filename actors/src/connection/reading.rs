@@ -14,6 +14,7 @@ use actix::fut::wrap_future;
 use bytes::Bytes;
 use loglog_ingress::limits::client::OWN_BYTES;
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::gather::Gather;
 use loglog_proto::request::Read;
 use loglog_proto::response::{Data, ResponseBody};
 use loglog_proto::{Offset, RequestId};
@@ -40,12 +41,13 @@ enum Found {
 }
 
 impl Connection {
-    pub(super) fn open_read(&mut self, id: RequestId, read: Read) {
+    pub(super) fn open_read(&mut self, id: RequestId, read: Read, gather: Option<Box<Gather>>) {
         let now = Instant::now();
         if let Some(longest) = self.reads.make_room(now) {
             self.look_at(longest);
         }
-        match self.reads.open(id, read, now) {
+        let opened = self.reads.open(id, read, now);
+        match opened.and_then(|()| gather.map_or(Ok(()), |it| self.reads.attach(id, it))) {
             Ok(()) => self.look_at(id),
             Err(refusal) => self.refuse(id, refusal),
         }
@@ -103,8 +105,12 @@ impl Connection {
             return false;
         }
         let Some(reader) = self.services.state.view.reader() else { return false };
-        let Some((id, offset, limit)) = self.reads.next() else { return false };
+        let Some((id, offset, limit, gather)) = self.reads.next() else { return false };
         let committed = self.services.state.view.committed();
+        if let Some(gather) = gather {
+            self.gather(id, gather, (limit, committed), reader, ctx);
+            return false;
+        }
         let there = usize::try_from((committed - offset).get()).unwrap_or(usize::MAX);
         let limit = limit.min(there);
         let room = self.outbox.as_mut().map_or(0, |outbox| outbox.room(limit));
@@ -140,11 +146,10 @@ impl Connection {
         ctx: &mut Ctx<Self>,
     ) {
         let Some(outbox) = &mut self.outbox else { return };
-        self.is_reading = true;
         let (takes_files, room) = (outbox.takes_files(), outbox.room(limit));
         outbox.reserve(room);
         let view = Arc::clone(&self.services.state.view);
-        let read = self.services.disk_jobs.run(self.owner, move || {
+        let read = move || {
             if takes_files {
                 if room >= limit.min(FILE_BYTES)
                     && let Some(bytes) =
@@ -162,7 +167,44 @@ impl Connection {
             }
             let len = room.max(OWN_BYTES).min(limit);
             share_disk(&view, || reader.read(offset, len, committed)).map(Found::Bytes)
-        });
+        };
+        self.answer_from_worker(
+            id,
+            (offset, committed),
+            move || read().map_err(|it| (offset, it)),
+            ctx,
+        );
+    }
+
+    fn gather(
+        &mut self,
+        id: RequestId,
+        gather: Box<Gather>,
+        (limit, committed): (usize, Offset),
+        reader: LogReader,
+        ctx: &mut Ctx<Self>,
+    ) {
+        let (Some(outbox), Some(first)) = (&mut self.outbox, gather.ranges.first()) else { return };
+        let (offset, room) = (first.start, outbox.room(limit));
+        outbox.reserve(room);
+        let (view, len) = (Arc::clone(&self.services.state.view), room.max(OWN_BYTES).min(limit));
+        let read = move || {
+            let read = || reader.gather(&gather.ranges, len, committed, gather.is_dense);
+            share_disk(&view, read).map(Found::Bytes)
+        };
+        self.answer_from_worker(id, (offset, committed), read, ctx);
+    }
+
+    /// No other read of this connection runs meanwhile. An error of `read` names its offset.
+    fn answer_from_worker(
+        &mut self,
+        id: RequestId,
+        (offset, committed): (Offset, Offset),
+        read: impl FnOnce() -> Result<Found, (Offset, ReadError)> + Send + 'static,
+        ctx: &mut Ctx<Self>,
+    ) {
+        self.is_reading = true;
+        let read = self.services.disk_jobs.run(self.owner, read);
         ctx.spawn(wrap_future::<_, Self>(read).map(move |result, connection, ctx| {
             connection.is_reading = false;
             if let Some(outbox) = &mut connection.outbox {
@@ -179,7 +221,7 @@ impl Connection {
                         outbox.push_file(id, (offset, committed), len);
                     }
                 }
-                Ok(Err(error)) => connection.refuse(id, connection.not_read(offset, error, ctx)),
+                Ok(Err((at, error))) => connection.refuse(id, connection.not_read(at, error, ctx)),
                 Err(error) => {
                     connection.refuse(id, Refusal::new(Code::Internal, error.to_string()))
                 }

@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use loglog_ingress::Permit;
 use loglog_ingress::limits::client::{CONNECTION_READS_MAX, OWN_READS};
 use loglog_proto::error::{Code, Refusal};
+use loglog_proto::gather::Gather;
 use loglog_proto::limits::{READ_BYTES_MAX, READ_WAIT_MS_MAX};
 use loglog_proto::request::Read;
 use loglog_proto::{Offset, RequestId};
@@ -21,10 +22,15 @@ use loglog_proto::{Offset, RequestId};
 /// these were cancelled: the client does not tell the node.
 const SHORTEST_WAIT: Duration = Duration::from_secs(1);
 
+/// So many ranges of a gather take the memory of one more open read.
+const RANGES_OF_A_READ: usize = 8;
+
 /// A read that is not answered yet.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct OpenRead {
     read: Read,
+    /// What it stands for, if that is no plain read.
+    gather: Option<Box<Gather>>,
     began: Instant,
     deadline: Instant,
     /// How far the log must be committed before it is looked at again.
@@ -57,18 +63,27 @@ pub(crate) struct Reads {
     alarm: Option<Alarm>,
     /// Pays for those beyond its own.
     permit: Permit,
+    /// Of all open gathers.
+    ranges: usize,
     /// Of all connections, shown to others.
     waiting: Arc<AtomicUsize>,
 }
 
 impl Reads {
     pub(crate) fn new(permit: Permit, waiting: Arc<AtomicUsize>) -> Self {
-        Self { open: HashMap::new(), ready: VecDeque::new(), alarm: None, permit, waiting }
+        Self {
+            open: HashMap::new(),
+            ready: VecDeque::new(),
+            alarm: None,
+            permit,
+            ranges: 0,
+            waiting,
+        }
     }
 
     /// Holds quota for so many open reads. False if there is too little.
     fn pay_for(&mut self, reads: usize) -> bool {
-        self.permit.resize(reads.saturating_sub(OWN_READS))
+        self.permit.resize((reads + self.ranges / RANGES_OF_A_READ).saturating_sub(OWN_READS))
     }
 
     /// If there is no room for a new read, ends the wait of the oldest, which is to be looked at.
@@ -113,8 +128,24 @@ impl Reads {
             return Err(Refusal::new(Code::Busy, message));
         }
         let wait = Duration::from_millis(read.wait_ms.min(READ_WAIT_MS_MAX));
-        self.open.insert(id, OpenRead { read, began: now, deadline: now + wait, waits_for: None });
+        self.open.insert(
+            id,
+            OpenRead { read, gather: None, began: now, deadline: now + wait, waits_for: None },
+        );
         Ok(())
+    }
+
+    /// Says which `gather` a new read stands for. If there is no room for it, the read is closed.
+    pub(crate) fn attach(&mut self, id: RequestId, gather: Box<Gather>) -> Result<(), Refusal> {
+        if let Some(open) = self.open.get_mut(&id) {
+            self.ranges += gather.ranges.len();
+            open.gather = Some(gather);
+        }
+        if self.pay_for(self.open.len()) {
+            return Ok(());
+        }
+        self.close(id);
+        Err(Refusal::new(Code::Busy, "as many ranges are being read as the node can keep"))
     }
 
     /// Looks at a read that is new or was woken. Unless it waits or runs, it is closed by this. The
@@ -184,11 +215,11 @@ impl Reads {
     }
 
     /// The next read to run, and how many bytes it gets at most.
-    pub(crate) fn next(&mut self) -> Option<(RequestId, Offset, usize)> {
+    pub(crate) fn next(&mut self) -> Option<(RequestId, Offset, usize, Option<Box<Gather>>)> {
         let id = self.ready.pop_front()?;
-        let OpenRead { read, .. } = self.close(id)?;
+        let OpenRead { read, gather, .. } = self.close(id)?;
         let limit = usize::try_from(read.limit).unwrap_or(usize::MAX).min(READ_BYTES_MAX);
-        Some((id, read.offset, limit))
+        Some((id, read.offset, limit, gather))
     }
 
     /// Closes one read.
@@ -209,6 +240,7 @@ impl Reads {
     fn close(&mut self, id: RequestId) -> Option<OpenRead> {
         let closed = self.open.remove(&id)?;
         self.waiting.fetch_sub(usize::from(closed.waits_for.is_some()), Relaxed);
+        self.ranges -= closed.gather.as_ref().map_or(0, |it| it.ranges.len());
         // It only shrinks.
         self.pay_for(self.open.len());
         // No quota covers unused capacity, so it is freed.
@@ -309,6 +341,20 @@ mod tests {
             matches!(step(5, 0, Some(20), 10).0, Step::Refuse(refusal) if refusal.code == Code::TimedOut)
         );
         assert_eq!(step(15, 5, Some(12), 10), waits(16));
+    }
+
+    #[test]
+    fn the_ranges_of_gathers_count_against_the_quota_while_they_are_open() {
+        let (mut reads, now) = (reads(20), Instant::now());
+        let ranges = vec![Offset::new(1)..Offset::new(2); 128];
+        let gather = Box::new(Gather { ranges, limit: 9, wait_ms: 0, is_dense: false });
+        let open = |reads: &mut Reads, id| {
+            reads.open(RequestId::new(id), gather.as_read(), now).unwrap();
+            reads.attach(RequestId::new(id), gather.clone()).map_err(|it| it.code)
+        };
+        assert_eq!([1, 2, 3].map(|id| open(&mut reads, id)), [Ok(()), Ok(()), Err(Code::Busy)]);
+        reads.forget(ID);
+        assert_eq!((open(&mut reads, 3), reads.len()), (Ok(()), 2));
     }
 
     #[test]

@@ -170,6 +170,9 @@ impl MemoryState {
             }
             RequestBody::Status => ResponseBody::Status(Box::new(self.status()), Vec::new()),
             RequestBody::Upload(_) => ResponseBody::Uploaded,
+            RequestBody::Gather(_) => {
+                ResponseBody::Refused(Refusal::new(Code::BadRequest, "ask with plain reads"))
+            }
             RequestBody::Parts(_) => ResponseBody::Parts(Vec::new()),
             RequestBody::OpenCursor(open) => {
                 let Inner { model, names, .. } = &mut *self.lock();

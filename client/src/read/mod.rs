@@ -5,6 +5,7 @@ mod chunks;
 mod entries;
 mod entry;
 mod follow;
+mod gather;
 mod since;
 mod sources;
 mod splitter;
@@ -176,15 +177,20 @@ impl Client {
         })?;
         match &answer.body {
             ResponseBody::Data(data) if data.offset == options.offset => {
-                self.hub().heard_end(data.end);
-                if data.bytes.len() as u64 == window {
-                    // Of the time until the first byte a larger answer needs no more.
-                    let took = began.elapsed().saturating_sub(answer.connection().round_trip());
-                    self.hub().window().answered(window, took);
-                }
+                self.note_read(data, window, began, answer.connection());
                 Ok((data.clone(), answer.connection().clone()))
             }
             _ => Err(answer.unexpected()),
+        }
+    }
+
+    /// Learns from the answer to a read that `began` with this `window`.
+    fn note_read(&self, data: &Data, window: u64, began: Instant, connection: &Connection) {
+        self.hub().heard_end(data.end);
+        if data.bytes.len() as u64 == window {
+            // Of the time until the first byte a larger answer needs no more.
+            let took = began.elapsed().saturating_sub(connection.round_trip());
+            self.hub().window().answered(window, took);
         }
     }
 }

@@ -435,7 +435,10 @@ fn handle(
             }
         }
         RequestBody::Manage(manage) => shared.log.manage(shared.node, &manage),
-        RequestBody::OpenCursor(_) | RequestBody::Holds(_) | RequestBody::Parts(_) => {
+        RequestBody::OpenCursor(_)
+        | RequestBody::Holds(_)
+        | RequestBody::Parts(_)
+        | RequestBody::Gather(_) => {
             ResponseBody::Refused(Refusal::new(Code::BadRequest, "unknown kind 10"))
         }
         RequestBody::Check { offset } => {

@@ -17,7 +17,7 @@ mod sequences;
 pub use cache::Cache;
 pub use format::{Block, Bodies, Draft, Place, Rewrite, Rewrites, Summary, decode, decode_bodies};
 pub use layout::{Outline, Part};
-pub use reads::{IsSound, ReadError, load_bodies, read_block, read_bodies};
+pub use reads::{IsSound, ReadError, load_bodies, read_block, read_bodies, read_joined};
 pub use recent::Recent;
 pub use row::{Body, INLINE_BYTES_MAX, Row, SequenceId};
 pub use sequences::{Change, Sequence, Sequences};

@@ -1,4 +1,7 @@
 //! Reads from the nodes the blocks and bodies that lie only in the log.
+//!
+//! One request gathers many bodies, and nothing between them. Archives and the nodes of older
+//! releases know only plain reads, each of which spans the bodies that lie near each other.
 
 use std::ops::Range;
 
@@ -9,18 +12,23 @@ use loglog_ingress::{Owner, Quota};
 use loglog_proto::entry::PREFIX;
 use loglog_proto::limits::POSITION_MAX;
 
-use super::format::{self, Block, Bodies, Summary};
+use super::format::{self, Block, Bodies, Place, Summary};
 use super::row::{Body, Row};
 
-/// Batches within so many bytes of the log share a read.
+/// Bodies share a read of up to this size.
 const SPAN_BYTES: u64 = 1 << 20;
-/// Unless so much lies between two, which takes longer to send than another read does.
+/// A plain read spans no larger gap, which takes longer to send than another read does.
 const GAP_BYTES: u64 = 256 << 10;
+/// If at least this part of a stretch of the log is wanted, a disk is fastest if it reads all.
+const DENSE_PART: u64 = 3;
+
+/// A row, and where its body lies.
+type Placed<'a> = (Range<u64>, &'a mut Row);
 
 /// A part of the log, and the rows whose batches lie in it.
 struct Span<'a> {
     range: Range<u64>,
-    rows: Vec<(Range<u64>, &'a mut Row)>,
+    rows: Vec<Placed<'a>>,
 }
 
 /// Whether these bytes are the row's body, by a CRC that the service knows.
@@ -75,7 +83,32 @@ pub async fn load_bodies(
     is_sound: IsSound,
 ) -> Result<(), ReadError> {
     let mut reading = Vec::new();
-    for span in spans(rows) {
+    for group in groups(rows) {
+        reading.push(load_group(log, (reads, owner), group, is_sound));
+    }
+    join_all(reading).await.into_iter().collect()
+}
+
+async fn load_group(
+    log: &Client,
+    (reads, owner): (&Quota, Owner),
+    group: Vec<Placed<'_>>,
+    is_sound: IsSound,
+) -> Result<(), ReadError> {
+    let permit = reads.take(owner, 1).await;
+    let ranges: Vec<_> = group.iter().map(|(range, _)| range.clone()).collect();
+    if let Some(mut bytes) = gather(log, &ranges, 1).await? {
+        for (range, row) in group {
+            row.body = Body::Inline(match bytes.split_to(row.body.len()) {
+                body if is_sound(row, &body) => body,
+                _ => read_checked(log, row.at, &range).await?,
+            });
+        }
+        return Ok(());
+    }
+    drop(permit);
+    let mut reading = Vec::new();
+    for span in spans(group) {
         reading.push(async move {
             let _permit = reads.take(owner, 1).await;
             span.load(log, is_sound).await
@@ -84,16 +117,76 @@ pub async fn load_bodies(
     join_all(reading).await.into_iter().collect()
 }
 
-fn spans(rows: Vec<&mut Row>) -> Vec<Span<'_>> {
-    let placed = rows.into_iter().filter_map(|row| match row.body {
-        Body::InLog { offset, length } => {
-            let offset = offset.min(POSITION_MAX);
-            Some((offset..offset + length as u64, row))
+/// The bodies of `rows`, one after the other. So many `readers` want as much of the same stretch of
+/// the log. `None` if it takes [`load_bodies`] to get them, or to say why not.
+pub async fn read_joined(
+    log: &Client,
+    rows: &[Row],
+    readers: usize,
+    is_sound: IsSound,
+) -> Result<Option<Bodies>, ReadError> {
+    let ranges: Vec<_> = rows.iter().filter_map(place_of).collect();
+    let Some(gathered) = gather(log, &ranges, readers).await? else { return Ok(None) };
+    let (mut rest, mut places, mut end) = (&gathered[..], Vec::with_capacity(rows.len()), 0);
+    let all = rows.iter().map(|row| row.body.len()).sum();
+    let mut mixed = (ranges.len() < rows.len()).then(|| Vec::with_capacity(all));
+    for row in rows {
+        let body = match &row.body {
+            Body::Inline(body) => Some(&body[..]),
+            Body::InLog { length, .. } => rest.split_off(..*length).filter(|it| is_sound(row, it)),
+        };
+        let Some(body) = body else { return Ok(None) };
+        if let Some(mixed) = &mut mixed {
+            mixed.extend_from_slice(body);
         }
-        Body::Inline(_) => None,
-    });
-    let (mut placed, mut spans) = (placed.collect::<Vec<_>>(), Vec::<Span>::new());
+        end += body.len();
+        places.push(Place { base: row.base, last: row.last, end });
+    }
+    Ok(Some(Bodies { bytes: mixed.map_or(gathered, Bytes::from), places }))
+}
+
+async fn gather(
+    log: &Client,
+    ranges: &[Range<u64>],
+    readers: usize,
+) -> Result<Option<Bytes>, Error> {
+    let wanted: u64 = ranges.iter().map(|it| it.end - it.start).sum();
+    let stretch = ranges.first().zip(ranges.last()).map_or(0, |(a, z)| z.end.abs_diff(a.start));
+    // One range alone tells nothing of what lies around it.
+    let is_dense =
+        ranges.len() > 1 && wanted.saturating_mul(readers as u64 * DENSE_PART) >= stretch;
+    log.gather(ranges.iter().map(|it| Offset::new(it.start)..Offset::new(it.end)), is_dense).await
+}
+
+fn place_of(row: &Row) -> Option<Range<u64>> {
+    let Body::InLog { offset, length } = row.body else { return None };
+    let offset = offset.min(POSITION_MAX);
+    Some(offset..offset + length as u64)
+}
+
+/// The rows whose bodies are in the log, in its order. Each group is one read.
+fn groups(rows: Vec<&mut Row>) -> Vec<Vec<Placed<'_>>> {
+    let mut placed: Vec<_> =
+        rows.into_iter().filter_map(|row| Some((place_of(row)?, row))).collect();
     placed.sort_by_key(|(range, _)| range.start);
+    let (mut groups, mut bytes) = (Vec::<Vec<_>>::new(), 0);
+    for (range, row) in placed {
+        let length = range.end - range.start;
+        bytes += length;
+        match groups.last_mut().filter(|_| bytes <= SPAN_BYTES) {
+            Some(last) => last.push((range, row)),
+            None => {
+                bytes = length;
+                groups.push(vec![(range, row)]);
+            }
+        }
+    }
+    groups
+}
+
+/// The plain reads for a group.
+fn spans(placed: Vec<Placed<'_>>) -> Vec<Span<'_>> {
+    let mut spans = Vec::<Span>::new();
     for (range, row) in placed {
         match spans.last_mut() {
             Some(last)

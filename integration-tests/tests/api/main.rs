@@ -22,6 +22,7 @@ mod embedded;
 mod examples;
 mod forks;
 mod gateway;
+mod gather;
 mod health;
 mod holding;
 mod import;

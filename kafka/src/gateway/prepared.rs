@@ -1,4 +1,4 @@
-//! A block of small batches in the form that consumers get.
+//! The batches of a block in the form that consumers get.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use loglog_gateway::blocks::{Block, Bodies, ReadError, Row, load_bodies, read_bodies};
+use loglog_gateway::blocks::{
+    Block, Bodies, ReadError, Row, load_bodies, read_bodies, read_joined,
+};
 use loglog_ingress::Owner;
 use loglog_platform::machine;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -58,16 +60,31 @@ pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row
     within_time(gateway, block.offset, gateway.blocks.rows_of(&gateway.log, reads, block)).await
 }
 
-/// For a block that points at no batch. The caller has a cache of its own.
-pub(crate) async fn bodies_of(asker: Asker<'_>, block: &Block) -> Verdict<Bodies> {
-    if let Some(bodies) = asker.gateway.recent.bodies_of(block) {
-        return Ok(bodies);
+/// The batches of a block, for a consumer of so many `partitions`. `None` if it takes [`load`] to
+/// get those that the block points at. The caller has a cache of its own.
+pub(crate) async fn bodies_of(
+    asker: Asker<'_>,
+    block: &Block,
+    partitions: usize,
+) -> Verdict<Option<Bodies>> {
+    let (gateway, reads) = (asker.gateway, &asker.service.quotas.reads);
+    if block.summary.pointed_bytes > 0 {
+        let mut rows = rows_of(asker, block).await?.to_vec();
+        rows.iter_mut().for_each(|row| gateway.recent.load(row));
+        let reading = async {
+            let _permit = reads.take(asker.owner, 1).await;
+            read_joined(&gateway.log, &rows, partitions, is_sound).await
+        };
+        return within_time(gateway, block.extent().start, reading).await;
+    }
+    if let Some(bodies) = gateway.recent.bodies_of(block) {
+        return Ok(Some(bodies));
     }
     let reading = async {
-        let _permit = asker.service.quotas.reads.take(asker.owner, 1).await;
-        read_bodies(&asker.gateway.log, block).await
+        let _permit = reads.take(asker.owner, 1).await;
+        read_bodies(&gateway.log, block).await
     };
-    within_time(asker.gateway, block.offset, reading).await
+    within_time(gateway, block.offset, reading).await.map(Some)
 }
 
 /// Gives up `reading` at the `deadline`, if there is one.

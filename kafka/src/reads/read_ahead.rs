@@ -36,14 +36,15 @@ impl Predictor {
     }
 }
 
-/// Prepares the suited `blocks` in the background, unless memory for records is short.
+/// Prepares `blocks` in the background for a consumer of so many `partitions`, unless memory for
+/// records is short.
 pub(crate) fn begin(
     gateway: &Arc<Gateway>,
     service: &Arc<Service>,
     owner: Owner,
-    mut blocks: Vec<Block>,
+    (mut blocks, partitions): (Vec<Block>, usize),
 ) {
-    blocks.retain(|it| replays::is_suited(it) && !replays::is_cached(gateway, it));
+    blocks.retain(|it| !replays::is_cached(gateway, it));
     if blocks.is_empty() {
         return;
     }
@@ -55,7 +56,7 @@ pub(crate) fn begin(
     }
     machine::spawn(async move {
         let (_permit, asker) = (permit, Asker { gateway: &gateway, service: &service, owner });
-        let preparing = join_all(blocks.iter().map(|it| replays::prepare(asker, it)));
+        let preparing = join_all(blocks.iter().map(|it| replays::prepare(asker, it, partitions)));
         // The Fetch that needs a block meets its error again, and tells it.
         drop(gateway.progress.unless_ended(preparing).await);
     });

@@ -1,11 +1,11 @@
-//! Reads blocks of small batches as consumers get them, so that a Fetch sends one slice of each.
+//! Reads blocks as consumers get them, so that a Fetch sends one slice of each.
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::{BufMut as _, Bytes};
 use futures_util::future::join_all;
-use loglog_gateway::blocks::{Block, Body, Row};
+use loglog_gateway::blocks::{Block, Body, Row, Summary};
 use tokio::sync::OnceCell;
 
 use crate::error::Verdict;
@@ -17,9 +17,11 @@ use crate::state::records::{self, HEAD_BYTES};
 /// Copying a batch of up to this size costs no more than sharing it.
 const TINY_BYTES: usize = 512;
 
-/// Whether all batches of the block lie in it.
-pub(crate) const fn is_suited(block: &Block) -> bool {
-    block.summary.pointed_bytes == 0
+/// Whether a consumer that takes up to `bytes_max` from this offset on gets the block prepared. The
+/// batches that a block points at are read one by one for whoever takes only some of them.
+pub(crate) const fn is_suited(block: &Block, from: i64, bytes_max: usize) -> bool {
+    let Summary { pointed_bytes, base, body_bytes, .. } = block.summary;
+    pointed_bytes == 0 || (from <= base && body_bytes as usize <= bytes_max)
 }
 
 /// Whether the block is prepared, or about to be.
@@ -27,36 +29,46 @@ pub(crate) fn is_cached(gateway: &Gateway, block: &Block) -> bool {
     gateway.replays.get(block.offset).is_some()
 }
 
-pub(crate) async fn prepare(asker: Asker<'_>, block: &Block) -> Verdict<Arc<OnceCell<Prepared>>> {
-    let bytes = block.summary.length as usize / 8 * 10;
+/// For a consumer of so many `partitions`. The cell stays empty if the block cannot be had whole.
+pub(crate) async fn prepare(
+    asker: Asker<'_>,
+    block: &Block,
+    partitions: usize,
+) -> Verdict<Arc<OnceCell<Prepared>>> {
+    let bytes = block.weight() + block.summary.length as usize / 4;
     let cell = asker.gateway.replays.get_or_insert(block.offset, bytes);
-    let read = async || log_reads::bodies_of(asker, block).await.map(Prepared::of);
-    cell.get_or_try_init(read).await?;
-    Ok(cell)
+    let read = async || match log_reads::bodies_of(asker, block, partitions).await {
+        Ok(bodies) => bodies.map(Prepared::of).ok_or(None),
+        Err(refusal) => Err(Some(refusal)),
+    };
+    match cell.get_or_try_init(read).await.err().flatten() {
+        Some(refusal) => Err(refusal),
+        None => Ok(cell),
+    }
 }
 
 /// The batches of suited `blocks` that have `offsets`, up to `bytes_max`. If it `is_first` in its
-/// answer, the first batch may be larger.
+/// answer, the first batch may be larger. `None` if they must be read row by row.
 pub(crate) async fn read(
     asker: Asker<'_>,
-    blocks: &[Block],
+    (blocks, partitions): (&[Block], usize),
     offsets: &Range<i64>,
     (mut bytes_max, mut is_first): (usize, bool),
-) -> Verdict<Vec<Bytes>> {
+) -> Verdict<Option<Vec<Bytes>>> {
     let mut runs = Vec::new();
-    for cell in join_all(blocks.iter().map(|it| prepare(asker, it))).await {
+    for cell in join_all(blocks.iter().map(|it| prepare(asker, it, partitions))).await {
         let cell = cell?;
-        let (run, is_full) =
-            cell.get().expect("it is prepared").slice(offsets, bytes_max, is_first);
+        let Some(prepared) = cell.get() else { return Ok(None) };
+        let (run, is_full) = prepared.slice(offsets, bytes_max, is_first);
         (bytes_max, is_first) = (bytes_max.saturating_sub(run.len()), is_first && run.is_empty());
         // A slice keeps its whole block in memory, and only its own bytes count for the consumer.
-        let is_most = cell.get().is_some_and(|it| run.len() > it.bytes() / 8 * 7);
+        let is_most = run.len() > prepared.bytes() / 8 * 7;
         runs.push(if is_most { run } else { Bytes::copy_from_slice(&run) });
         if is_full {
             break;
         }
     }
-    Ok(runs)
+    Ok(Some(runs))
 }
 
 /// The first of `rows` as consumers get them, while they are tiny and fit into `bytes_max`. Also

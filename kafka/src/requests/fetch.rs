@@ -220,7 +220,12 @@ async fn collect(
         let takes_turns = query.takes_turns || !plan.unread.is_empty();
         let has_more = plan.has_more;
         let (session, next) = (call.session, next_blocks(call.session, query, &plan));
-        read_ahead::begin(&session.gateway, &session.service, session.owner(), next);
+        read_ahead::begin(
+            &session.gateway,
+            &session.service,
+            session.owner(),
+            (next, plan.unread.len()),
+        );
         prefetch(session, query, &plan);
         let (found, mut has_gap) = (load(call, plan, query.until).await, false);
         for (at, fetched) in found.iter().enumerate() {
@@ -489,12 +494,24 @@ impl Unread {
     }
 
     /// Returns either runs or rows. Aborts are compared with rows.
-    async fn read(&self, session: &Session, has_aborts: bool) -> Verdict<(Vec<Bytes>, Vec<Row>)> {
-        if has_aborts || !self.blocks.iter().all(replays::is_suited) {
-            return Ok((Vec::new(), self.read_rows(session).await?));
+    async fn read(
+        &self,
+        session: &Session,
+        has_aborts: bool,
+        partitions: usize,
+    ) -> Verdict<(Vec<Bytes>, Vec<Row>)> {
+        let (blocks, limit) = ((&self.blocks[..], partitions), (self.bytes_max, self.is_first));
+        if !has_aborts
+            && self.blocks.iter().all(|it| self.suits(it))
+            && let Some(runs) = replays::read(session.asker(), blocks, &self.offsets, limit).await?
+        {
+            return Ok((runs, Vec::new()));
         }
-        let limit = (self.bytes_max, self.is_first);
-        Ok((replays::read(session.asker(), &self.blocks, &self.offsets, limit).await?, Vec::new()))
+        Ok((Vec::new(), self.read_rows(session).await?))
+    }
+
+    const fn suits(&self, block: &Block) -> bool {
+        replays::is_suited(block, self.offsets.start, self.bytes_max)
     }
 
     async fn read_rows(&self, session: &Session) -> Verdict<Vec<Row>> {
@@ -521,7 +538,7 @@ impl Unread {
 /// The blocks that the answer behind this one will probably have.
 fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
     let Plan { partitions, unread, cut_at, .. } = plan;
-    let Some(first) = unread.iter().flat_map(|it| &it.blocks).find(|it| replays::is_suited(it))
+    let Some(first) = unread.iter().find_map(|it| it.blocks.iter().find(|block| it.suits(block)))
     else {
         return Vec::new();
     };
@@ -532,13 +549,15 @@ fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
     let first = cut_at.unwrap_or(0);
     let (later, sooner) = unread.split_at(unread.partition_point(|it| it.partition < first));
     let (mut blocks, mut bytes) = (Vec::new(), 0);
-    for Unread { partition, next, .. } in sooner.iter().chain(later) {
+    for Unread { partition, next, offsets, .. } in sooner.iter().chain(later) {
         let (Some(block), Ok(fetched)) = (next, &partitions[*partition]) else { continue };
         bytes += block.weight();
         if bytes > query.bytes_max.min(FETCH_BYTES_MAX) {
             break;
         }
-        blocks.extend(fetched.aborts.is_empty().then(|| block.clone()));
+        let is_suited =
+            replays::is_suited(block, offsets.start, query.wanted[*partition].bytes_max);
+        blocks.extend((is_suited && fetched.aborts.is_empty()).then(|| block.clone()));
     }
     blocks
 }
@@ -582,7 +601,7 @@ async fn load(
 
     let has_aborts = |at: usize| partitions[at].as_ref().is_ok_and(|it| !it.aborts.is_empty());
     let reading = join_all(unread.iter().map(|it| {
-        let reading = it.read(call.session, has_aborts(it.partition));
+        let reading = it.read(call.session, has_aborts(it.partition), unread.len());
         log_reads::from_archive_until(gateway, deadline.filter(|_| is_archived(it)), reading)
     }));
     for (unread, read) in unread.iter().zip(reading.await) {

@@ -43,6 +43,19 @@ pub(super) fn allocate(file: &File, pos: u64, len: u64) -> io::Result<()> {
     }
 }
 
+/// How many bytes it has read without a wait. `None` if the file system cannot do that.
+pub(super) fn read_cached(file: &File, into: &mut [u8], pos: u64) -> Option<usize> {
+    match rustix::io::preadv2(file, &mut [io::IoSliceMut::new(into)], pos, ReadWriteFlags::NOWAIT) {
+        Err(Errno::AGAIN) => Some(0),
+        read => read.ok(),
+    }
+}
+
+/// As [`super::VfsFile::announce`].
+pub(super) fn announce(file: &File, pos: u64, len: u64) {
+    let _ = rustix::fs::fadvise(file, pos, std::num::NonZeroU64::new(len), Advice::WillNeed);
+}
+
 /// As [`super::VfsFile::forget_cached`].
 pub(super) fn forget_cached(file: &File) {
     // A hint only: if it is ignored, the second reading sees what the first one saw.

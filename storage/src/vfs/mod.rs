@@ -99,6 +99,15 @@ pub trait VfsFile: Send + Sync + fmt::Debug {
     /// Reads some bytes at `pos`; 0 at the end of the file.
     fn read_at(&self, into: &mut [u8], pos: u64) -> io::Result<usize>;
 
+    /// Fills `into` if that needs no wait for the disk, as far as the system tells. After `false`
+    /// it may hold anything.
+    fn read_cached_at(&self, into: &mut [u8], pos: u64) -> bool {
+        self.read_at(into, pos).is_ok_and(|read| read == into.len())
+    }
+
+    /// Has the disk begin to read these bytes. A hint only.
+    fn announce(&self, _pos: u64, _len: u64) {}
+
     /// Writes all of `bytes` at `pos`. Nothing is durable yet. A failure is final, and any part may
     /// have been written (S2).
     fn write_all_at(&self, bytes: &[u8], pos: u64) -> io::Result<()>;

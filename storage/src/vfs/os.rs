@@ -251,6 +251,15 @@ impl VfsFile for OsFile {
         }
     }
 
+    fn read_cached_at(&self, into: &mut [u8], pos: u64) -> bool {
+        let cached = system::read_cached(&self.file, into, pos);
+        cached.or_else(|| self.read_at(into, pos).ok()) == Some(into.len())
+    }
+
+    fn announce(&self, pos: u64, len: u64) {
+        system::announce(&self.file, pos, len);
+    }
+
     fn write_all_at(&self, bytes: &[u8], pos: u64) -> io::Result<()> {
         self.file.write_all_at(bytes, pos)
     }

@@ -41,6 +41,13 @@ pub(super) fn allocate(file: &File, pos: u64, len: u64) -> io::Result<()> {
     Ok(())
 }
 
+/// No call tells whether a read would wait.
+pub(super) fn read_cached(_: &File, _: &mut [u8], _: u64) -> Option<usize> {
+    None
+}
+
+pub(super) fn announce(_: &File, _: u64, _: u64) {}
+
 /// No call does this for one file.
 pub(super) fn forget_cached(_: &File) {}
 

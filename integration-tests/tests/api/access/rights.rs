@@ -2,6 +2,7 @@
 
 use loglog_client::Code;
 use loglog_integration_tests::RawClient;
+use loglog_proto::gather::Gather;
 use loglog_proto::manage::{Change, NameChange, NewMember};
 use loglog_proto::request::{OpenCursor, Read, RequestBody, Upload};
 use loglog_proto::response::ResponseBody;
@@ -84,6 +85,15 @@ fn requests(name: &str, writer: WriterId) -> Vec<(RequestBody, Option<&'static s
         (RequestBody::End { linearizable: true }, None),
         (RequestBody::Status, None),
         (READ, Some("read")),
+        (
+            RequestBody::Gather(Box::new(Gather {
+                ranges: vec![Offset::ZERO..Offset::new(1); 2],
+                limit: 1,
+                wait_ms: 0,
+                is_dense: false,
+            })),
+            Some("read"),
+        ),
         (CHECK, Some("read")),
         (
             RequestBody::OpenCursor(OpenCursor {
