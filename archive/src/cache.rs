@@ -21,7 +21,8 @@ const SLOTS: usize = 64;
 const SLOT_BYTES: u64 = 1 << 20;
 /// Nothing is read ahead of a run while so many downloads have not ended.
 const PENDING_MAX: usize = 16;
-const KEPT_BYTES_MAX: usize = 256 << 20;
+/// What the readers of an archive share. A replay from a distant store reads over 100 MiB ahead.
+pub(crate) const KEPT_BYTES_MAX: usize = 256 << 20;
 /// Downloads expire, so that an idle reader holds no memory, and sees an object that was repaired.
 const KEPT_FOR: Duration = Duration::from_secs(60);
 /// A download is sized to take one to four times as long, so that only silence makes a client give
@@ -77,6 +78,7 @@ struct State {
     /// How many of them have not ended.
     pending: usize,
     kept_bytes: usize,
+    kept_bytes_max: usize,
     /// The most bytes of a download, by the speed of the link.
     step_bytes: u64,
     /// Counts the reads.
@@ -126,7 +128,7 @@ impl State {
         };
         download.kept = Some((bytes, Instant::now()));
         self.kept_bytes += bytes;
-        while self.kept_bytes > KEPT_BYTES_MAX {
+        while self.kept_bytes > self.kept_bytes_max {
             let kept = self.downloads.iter().filter(|(_, it)| it.kept.is_some());
             let (start, _) = kept.min_by_key(|(_, it)| it.turn).expect("they have these bytes");
             self.remove(*start);
@@ -142,8 +144,9 @@ impl State {
 }
 
 impl<O: Objects> Cache<O> {
-    pub(crate) fn new(objects: O) -> Arc<Self> {
-        Arc::new(Self { objects, slots: Semaphore::new(SLOTS), state: Mutex::default() })
+    pub(crate) fn new(objects: O, kept_bytes_max: usize) -> Arc<Self> {
+        let state = Mutex::new(State { kept_bytes_max, ..State::default() });
+        Arc::new(Self { objects, slots: Semaphore::new(SLOTS), state })
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -19,7 +19,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::archive::Archive;
-use crate::cache::{Cache, STEP};
+use crate::cache::{Cache, KEPT_BYTES_MAX, STEP};
 use crate::error::ArchiveError;
 use crate::source::LazyArchive;
 use crate::store::is_archive_url;
@@ -114,7 +114,12 @@ impl Archive {
     /// refused. A hole reads as [`Error::Trimmed`](loglog_client::Error::Trimmed).
     #[must_use]
     pub fn client(&self) -> Client {
-        let cache = Cache::new(self.clone());
+        self.client_with(KEPT_BYTES_MAX)
+    }
+
+    /// The same with a cache of so many bytes.
+    pub(crate) fn client_with(&self, kept_bytes_max: usize) -> Client {
+        let cache = Cache::new(self.clone(), kept_bytes_max);
         let server = Server { archive: self.clone(), cache, searches: Arc::default() };
         Client::builder().request_timeout(REQUEST_TIMEOUT).local(LocalEndpoint::new(server))
     }

@@ -16,6 +16,14 @@ pub trait ArchiveSource: Debug + Send + Sync + 'static {
     /// Why it has not been opened yet.
     fn client(&self) -> Result<Client, String>;
 
+    /// The same for reading new objects back, which must not evict what readers are about to need.
+    ///
+    /// # Errors
+    /// As [`Self::client`].
+    fn client_for_checks(&self) -> Result<Client, String> {
+        self.client()
+    }
+
     /// The offsets that it has now, in order and with a hole between any two ranges. What lies
     /// before `from` may be left out.
     fn list(&self, from: Offset) -> BoxFuture<'_, Result<Vec<Range<Offset>>, String>>;

@@ -287,7 +287,8 @@ impl Client {
     #[doc(hidden)]
     pub async fn check_archived(&self, range: Range<Offset>) -> Result<Offset, Error> {
         let none = Error::Trimmed { offset: range.start, start: range.end };
-        let archive = self.archive().await?.ok_or(none)?.with_service_entries();
+        let archive = self.archive_by(ArchiveSource::client_for_checks).await?;
+        let archive = archive.ok_or(none)?.with_service_entries();
         let chunk = (range.end - range.start).max(crate::Length::new(16 << 10));
         let mut end = range.end;
         let mut entries =
@@ -300,9 +301,16 @@ impl Client {
 
     /// The client of the log's archive, if it was given one.
     pub(crate) async fn archive(&self) -> Result<Option<Self>, Error> {
+        self.archive_by(ArchiveSource::client).await
+    }
+
+    async fn archive_by(
+        &self,
+        client: fn(&(dyn ArchiveSource + 'static)) -> Result<Self, String>,
+    ) -> Result<Option<Self>, Error> {
         let Some(source) = &self.shared.archive else { return Ok(None) };
-        let archive =
-            source.client().map_err(|why| Error::Refused(Refusal::new(Code::Unavailable, why)))?;
+        let archive = client(&**source)
+            .map_err(|why| Error::Refused(Refusal::new(Code::Unavailable, why)))?;
         let found = archive.cluster().await?;
         match self.hub().members().cluster() {
             Some(expected) if expected != found => {

@@ -59,9 +59,13 @@ fn downloaded(cache: &Cache<Store>) -> u64 {
     cache.objects.downloaded.load(Relaxed)
 }
 
+fn cache_of(store: Store) -> Arc<Cache<Store>> {
+    Cache::new(store, KEPT_BYTES_MAX)
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_reader_in_order_waits_for_few_downloads_and_leaves_no_memory_behind() {
-    let (cache, began) = (Cache::new(Store::default()), Instant::now());
+    let (cache, began) = (cache_of(Store::default()), Instant::now());
     read(&cache, 5, 256 * MIB, 256 * KIB).await;
     // One download of the largest size after the other would take 64 delays.
     assert!(began.elapsed() < 48 * DELAY, "{:?}", began.elapsed());
@@ -73,7 +77,7 @@ async fn a_reader_in_order_waits_for_few_downloads_and_leaves_no_memory_behind()
 
 #[tokio::test(start_paused = true)]
 async fn readers_of_the_same_bytes_share_downloads_and_others_do_not_wait_for_them() {
-    let (cache, began) = (Cache::new(Store::default()), Instant::now());
+    let (cache, began) = (cache_of(Store::default()), Instant::now());
     let start = |number: u64| number / 4 * OBJECT_BYTES + number % 4 * 8 * KIB;
     join_all((0..16).map(|it| read(&cache, start(it), 40 * KIB, MIB))).await;
     assert_eq!(began.elapsed(), DELAY);
@@ -82,7 +86,7 @@ async fn readers_of_the_same_bytes_share_downloads_and_others_do_not_wait_for_th
 
 #[tokio::test(start_paused = true)]
 async fn scattered_blocks_cost_little_more_than_their_bytes() {
-    let cache = Cache::new(Store::default());
+    let cache = cache_of(Store::default());
     for block in (0..20).flat_map(|entry| (0..4).map(move |it| entry * 40 + it)) {
         read(&cache, block * MIB + 100, MIB, MIB).await;
     }
@@ -92,7 +96,7 @@ async fn scattered_blocks_cost_little_more_than_their_bytes() {
 
 #[tokio::test(start_paused = true)]
 async fn a_prefix_comes_in_one_piece_where_two_downloads_meet() {
-    let cache = Cache::new(Store::default());
+    let cache = cache_of(Store::default());
     read(&cache, 0, 1, 1).await;
     let bytes = cache.read(Offset::new(BYTES_MIN - 1), Length::of(OVERHEAD)).await.unwrap();
     assert_eq!(bytes, content(BYTES_MIN - 1, OVERHEAD as u64));
@@ -100,7 +104,7 @@ async fn a_prefix_comes_in_one_piece_where_two_downloads_meet() {
 
 #[tokio::test(start_paused = true)]
 async fn a_failed_download_is_tried_again_and_one_that_was_given_up_is_not() {
-    let cache = Cache::new(Store { is_down: true.into(), ..Store::default() });
+    let cache = cache_of(Store { is_down: true.into(), ..Store::default() });
     let first = || cache.read(Offset::ZERO, Length::new(BYTES_MIN));
     first().await.unwrap_err();
     cache.objects.is_down.store(false, Relaxed);
@@ -111,7 +115,7 @@ async fn a_failed_download_is_tried_again_and_one_that_was_given_up_is_not() {
 
 #[tokio::test(start_paused = true)]
 async fn no_read_takes_long_on_a_slow_link() {
-    let (cache, mut at) = (Cache::new(Store { rate: 50 * KIB, ..Store::default() }), Offset::ZERO);
+    let (cache, mut at) = (cache_of(Store { rate: 50 * KIB, ..Store::default() }), Offset::ZERO);
     while at.get() < 16 * MIB {
         let read = tokio::time::timeout(4 * STEP, cache.read(at, READ_BYTES)).await;
         at += Length::of(read.unwrap().unwrap().len());
