@@ -5,6 +5,8 @@ Each client has a producer, a group of two members and a transactional producer,
 settings. A pause is the time from a send to its answer, from a transaction's begin to the next
 commit, or from a record's acknowledgement until the group has read it. A job hangs if it still
 pauses long after the last restart. It fails if a job hangs, or if a record is lost or doubled.
+
+With --kill, each machine is killed and stays down for a while. LogLog then runs as daemons.
 """
 
 import argparse
@@ -14,7 +16,7 @@ import sys
 import time
 
 from case import User
-from cluster import SYSTEM, launch
+from cluster import SYSTEM, Daemons, launch, owners
 from load import CLIENTS, Job, Load, copies, print_errors, print_table, stragglers
 
 # After the last restart. It is twice the clients' timeout for a transaction.
@@ -22,12 +24,12 @@ PATIENCE_SECONDS = 120
 
 
 class Client:
-    def __init__(self, name):
+    def __init__(self, name, feed):
         self.name = name
         self.producer = Job("produce", f"{name}-producer", name)
         self.transactor = Job("transact", f"{name}-transactions", f"{name}-transactions")
         # All groups read one producer, so that a client's own producer cannot hide their pauses.
-        self.members = [Job("consume", f"{name}-member-{it}", CLIENTS[0], name) for it in "ab"]
+        self.members = [Job("consume", f"{name}-member-{it}", feed, name) for it in "ab"]
         self.jobs = [self.producer, self.transactor, *self.members]
 
     def read(self):
@@ -67,26 +69,46 @@ def resumed(job):
     return found
 
 
+def kill(system, index, seconds):
+    machine = owners([system.nodes[index], system.gateways[index]])
+    for server in machine:
+        server.stop()
+    time.sleep(seconds)
+    for server in machine:
+        server.start()
+    system.wait_until_whole()
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--system", choices=["loglog", "kafka"], default=SYSTEM)
     parser.add_argument("--rounds", type=int, default=10, help="of three restarts (default: 10)")
     parser.add_argument("--calm", type=int, default=5, help="seconds after a restart (default: 5)")
     parser.add_argument("--minutes", type=float, default=math.inf, help="begin no restart later")
+    parser.add_argument("--kill", type=float, metavar="SECONDS", help="how long it stays down")
+    parser.add_argument("--clients", nargs="+", choices=CLIENTS, default=CLIENTS)
+    parser.add_argument("--pause", type=int, default=1000, help="ms between sends (default: 1000)")
     options = parser.parse_args()
-    clients = [Client(name) for name in CLIENTS]
+    clients = [Client(name, options.clients[0]) for name in options.clients]
     jobs = [job for client in clients for job in client.jobs]
     writers = [job for job in jobs if job.role != "consume"]
     feed = clients[0].producer
-    with launch(3, system=options.system) as system, contextlib.ExitStack() as stack:
+    as_daemons = options.kill and options.system == "loglog"
+    system = Daemons(3) if as_daemons else launch(3, system=options.system)
+    with system, contextlib.ExitStack() as stack:
         for job in writers:
             User(system.bootstrap).create(job.topic, 6)
-        loads = [stack.enter_context(Load(system, it.name, it.jobs, 1000)) for it in clients]
+        loads = [
+            stack.enter_context(Load(system, it.name, it.jobs, options.pause)) for it in clients
+        ]
         assert not (late := stragglers(jobs, lambda job: len(job.done) >= 3, 240)), late
 
         start, restarts = time.monotonic(), 0
         while restarts < 3 * options.rounds and time.monotonic() < start + 60 * options.minutes:
-            system.restart(restarts % 3)
+            if options.kill:
+                kill(system, restarts % 3, options.kill)
+            else:
+                system.restart(restarts % 3)
             restarts += 1
             print(f"restart {restarts} after {time.monotonic() - start:.0f} s", file=sys.stderr)
             time.sleep(options.calm)

@@ -444,6 +444,31 @@ class Failures(unittest.TestCase):
             self.wait(cluster, "all to be well", lambda: not trouble(cluster))
 
 
+class Failover(Case):
+    def test_a_killed_daemon_is_found_by_its_node_and_a_separate_gateway_by_its_silence(self):
+        def told(words):
+            return any(words in server.output() for server in cluster.servers)
+
+        def brokers():
+            return sorted(User(cluster.gateways[0].address).metadata().brokers)
+
+        self.start(cluster := Daemons(3))
+        cluster.add_gateway().start().ready()
+        until("all gateways", lambda: brokers() == [1, 2, 3, 4])
+        # A gateway that has begun at a checkpoint learns from the next Alive which are daemons.
+        read = ["read", "--service-entries", "--from", cluster.loglog("end").stdout.strip()]
+        until(
+            "two rounds", lambda: cluster.loglog(*read, errors="replace").stdout.count("Alive") > 7
+        )
+        cluster.nodes[2].stop()
+        until("the daemon to be missed", lambda: told("a gateway and its node are silent"))
+        until("the others", lambda: brokers() == [1, 2, 4])
+        self.assertFalse(told("a gateway is silent"))
+
+        cluster.gateways[3].stop()
+        until("the separate gateway to be missed", lambda: told("a gateway is silent"))
+
+
 class RollingRestart(Case):
     def test_a_producer_loses_nothing_and_each_archive_is_complete(self):
         cluster = Daemons(3)

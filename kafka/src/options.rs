@@ -42,6 +42,10 @@ pub struct Options {
     #[arg(value_parser = value_parser!(i32).range(0..))]
     pub id: i32,
 
+    /// Whether it shares a process with the node that has its id.
+    #[arg(skip)]
+    pub has_node: bool,
+
     /// The folder for this gateway's store. If it is lost, the gateway builds it again from the log
     #[arg(long, value_name = "DIR", default_value = "./loglog-kafka-data")]
     pub data: PathBuf,

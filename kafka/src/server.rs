@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::duties::announcer::Announcer;
 use crate::duties::folder::Folder;
-use crate::duties::retention;
+use crate::duties::{failover, retention};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::gateway::presence::{ALIVE_INTERVAL, DRAIN, GONE_AFTER, Presence};
@@ -312,8 +312,9 @@ impl Runner {
     /// Catches up, and then does this gateway's share of the work.
     async fn take_part(&self, gateway: Arc<Gateway>) -> GatewayError {
         let end_connections = || self.service.gateway.send_modify(|_| {});
-        let mut announcer =
-            Announcer::new(&gateway, &end_connections).with_further(&self.advertised[1..]);
+        let mut announcer = Announcer::new(&gateway, &end_connections)
+            .with_further(&self.advertised[1..])
+            .with_node(self.options.has_node);
         loop {
             let why = match gateway.progress.catch_up().await {
                 Ok(()) => {
@@ -358,6 +359,7 @@ impl Runner {
             self.service.gateway.send_replace(Some(own()));
             tokio::select! {
                 (_, never) = async { tokio::join!(timers::run(own()), cleaning) } => match never {},
+                never = failover::run(&gateway) => match never {},
                 error = retention::run(own()) => error,
             }
         };

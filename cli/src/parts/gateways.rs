@@ -49,6 +49,7 @@ pub(super) fn of(
                 .map(listener)
                 .collect::<Result<_, _>>()?,
             id: node.node.id.get().try_into().map_err(too_high)?,
+            has_node: true,
             data: node.data.dir.join("kafka"),
             partitions: config.kafka.partitions.cast_signed(),
             topic_default: topic_defaults(&config.kafka.topic_defaults)?,

@@ -31,6 +31,8 @@ pub(crate) struct Announcer<'a> {
     /// Closes all connections, since they may hold requests that their clients have given up.
     end_connections: &'a (dyn Fn() + Sync),
     further: &'a [Address],
+    /// Whether it shares a process with the node that has its id.
+    has_node: bool,
     /// When each gateway was last seen to live.
     seen: BTreeMap<i32, Instant>,
     /// The offset of its last `Alive`, unless an append has failed since.
@@ -52,6 +54,7 @@ impl<'a> Announcer<'a> {
             gateway,
             end_connections,
             further: &[],
+            has_node: false,
             seen: BTreeMap::new(),
             alive_at: None,
             trial: None,
@@ -63,15 +66,17 @@ impl<'a> Announcer<'a> {
         Self { further, ..self }
     }
 
+    /// Also announces whether it shares a process with the node that has its id.
+    pub(crate) fn with_node(self, has_node: bool) -> Self {
+        Self { has_node, ..self }
+    }
+
     /// What follows an `Alive`.
     fn data(&mut self) -> Bytes {
         let now = Instant::now();
         self.seen.extend(self.gateway.replica().state.brokers.all().keys().map(|id| (*id, now)));
         self.seen.retain(|_, at| now - *at < ABSENCE_MAX);
-        let (mut data, seen) = (vec![VERSION_NEWEST], Vec::from_iter(self.seen.keys()));
-        rmp_serde::encode::write(&mut data, self.further).expect("a vector takes all");
-        rmp_serde::encode::write(&mut data, &seen).expect("a vector takes all");
-        data.into()
+        encode_data(self.further, &Vec::from_iter(self.seen.keys().copied()), self.has_node)
     }
 
     /// Announces until an error comes that waiting does not cure.
@@ -158,6 +163,14 @@ impl<'a> Announcer<'a> {
         }
         Ok(())
     }
+}
+
+pub(super) fn encode_data(further: &[Address], seen: &[i32], has_node: bool) -> Bytes {
+    let mut data = vec![VERSION_NEWEST];
+    rmp_serde::encode::write(&mut data, further).expect("a vector takes all");
+    rmp_serde::encode::write(&mut data, seen).expect("a vector takes all");
+    rmp_serde::encode::write(&mut data, &has_node).expect("a vector takes all");
+    data.into()
 }
 
 /// Ends the connections after a standstill, and tells the operator when commands are refused.

@@ -3,6 +3,7 @@
 pub(crate) mod announcer;
 pub(crate) mod cleaning;
 pub(crate) mod compaction;
+pub(crate) mod failover;
 pub(crate) mod folder;
 pub(crate) mod forgetting;
 pub(crate) mod purging;

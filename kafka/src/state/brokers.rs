@@ -22,6 +22,8 @@ pub(crate) struct Brokers {
     /// The gateways that each has seen lately, or `None` if its release announces none. They are
     /// not stored either.
     seen: BTreeMap<i32, Option<Vec<i32>>>,
+    /// Whether each shares a process with the node that has its id. It is not stored either.
+    has_node: BTreeMap<i32, bool>,
     /// See [`Self::roster`].
     roster: Vec<i32>,
     /// When this process last saw one go. It is not stored either.
@@ -42,6 +44,7 @@ impl Default for Brokers {
             versions: BTreeMap::new(),
             further: BTreeMap::new(),
             seen: BTreeMap::new(),
+            has_node: BTreeMap::new(),
             roster: Vec::new(),
             departed_at: None,
         }
@@ -148,6 +151,11 @@ impl Brokers {
         shared
     }
 
+    /// Whether this gateway dies with the node that has its id.
+    pub(crate) fn has_node(&self, id: i32) -> bool {
+        self.has_node.get(&id) == Some(&true)
+    }
+
     pub(crate) const fn departed_at(&self) -> Option<Instant> {
         self.departed_at
     }
@@ -172,7 +180,8 @@ impl Brokers {
         let (version, mut rest) = data.split_first().unwrap_or((&1, &[]));
         self.versions.insert(id, *version);
         self.further.insert(id, rmp_serde::from_read(&mut rest).unwrap_or_default());
-        self.seen.insert(id, rmp_serde::from_slice(rest).ok());
+        self.seen.insert(id, rmp_serde::from_read(&mut rest).ok());
+        self.has_node.insert(id, rmp_serde::from_slice(rest).unwrap_or_default());
         self.update_roster();
         Ok(before)
     }
@@ -182,6 +191,7 @@ impl Brokers {
         self.living.get(&id).filter(|it| alive_at.is_none_or(|at| at == it.alive_at))?;
         self.versions.remove(&id);
         self.seen.remove(&id);
+        self.has_node.remove(&id);
         self.departed_at = Some(Instant::now());
         let gone = self.living.remove(&id);
         self.update_roster();
