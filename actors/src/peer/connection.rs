@@ -51,8 +51,8 @@ use crate::view::LogView;
 /// Read from the socket at a time, bytes.
 const READ_BYTES: usize = 256 << 10;
 
-/// A copy of fewer bytes is encoded on the network's thread.
-const ENCODED_HERE_MAX: usize = 64 << 10;
+/// A copy of fewer bytes is encoded on the network's thread, since a worker would cost more.
+const ENCODED_HERE_MAX: usize = 256 << 10;
 
 /// Silent sockets are not kept.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -512,7 +512,7 @@ impl PeerConnection {
         ));
     }
 
-    /// Reads off this thread, then answers.
+    /// Reads the log off this thread, then answers.
     fn copy(&self, copy: Copy, ctx: &mut Ctx<Self>) {
         let Some(Peer { id, .. }) = self.peer() else { return };
         if let Some(consensus) = self.consensus.get() {
@@ -528,6 +528,12 @@ impl PeerConnection {
             let _turn = turn;
             let Some(send) = send else { return Ok(()) };
             let answer = match reader {
+                // Followers mostly ask while the batch is being synced.
+                Some(reader)
+                    if copy.first > reader.last().index && copy.offset >= reader.start() =>
+                {
+                    Err(copies::not_held(copy.last))
+                }
                 Some(reader) => workers::run(move || copies::copy(&reader, copy)).await?,
                 None => Err(Refusal::new(Code::Unavailable, "the log is being recovered")),
             };
@@ -537,7 +543,10 @@ impl PeerConnection {
                     if refusal.code == Code::NotUploaded && copy.first == copy.last.index =>
                 {
                     match unsynced(&consensus, copy.last).await {
-                        Some(batch) => workers::run(move || copies::unsynced(&batch, copy)).await?,
+                        Some(batch) => {
+                            let bytes = batch.entries.iter().map(|it| it.payload.len()).sum();
+                            copying(bytes, move || copies::unsynced(&batch, copy)).await?
+                        }
                         None => None,
                     }
                     .ok_or(refusal)
@@ -578,14 +587,22 @@ impl PeerConnection {
     }
 }
 
-/// Encodes an answer that carries `bytes` bytes. That copies them, so a worker encodes large ones.
+/// Encodes an answer that carries `bytes` bytes.
 async fn encode(answer: PeerMessage, bytes: usize) -> io::Result<BytesMut> {
     let encode = move || {
         let mut out = BytesMut::new();
         answer.encode(&mut out);
         out
     };
-    if bytes < ENCODED_HERE_MAX { Ok(encode()) } else { Ok(workers::run(encode).await?) }
+    copying(bytes, encode).await
+}
+
+/// Does `work` that copies so many `bytes` in memory. A worker copies large ones.
+async fn copying<T: Send + 'static>(
+    bytes: usize,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> io::Result<T> {
+    if bytes < ENCODED_HERE_MAX { Ok(work()) } else { Ok(workers::run(work).await?) }
 }
 
 /// A part of a batch, unless another peer is to have that first.

@@ -3,7 +3,7 @@
 //!
 //! Keeps:  a writer's appends go on in their order, also when one of them waits for its payload.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use bytes::Bytes;
 use foldhash::quality::RandomState;
@@ -76,6 +76,8 @@ pub struct Join<T> {
 struct Batches {
     /// Each with the number of its payloads that were found in a row.
     waiting: HashMap<LogId, (Want, usize), RandomState>,
+    /// Those that may still have inline payloads, so that a commit need not pass all that wait.
+    covering: HashSet<LogId, RandomState>,
     /// By the payload that a batch waits for next.
     by_payload: BTreeMap<(WriterId, Sequence), LogId>,
     /// The last sequence of each writer that went to consensus: uploads up to there are of no use.
@@ -404,11 +406,13 @@ impl<T> Join<T> {
         if self.batches.waiting.len() > BATCHES_MAX {
             // Given up, fetched, or of a leader of old: the gate has fetched what it still lacks.
             self.batches.waiting.clear();
+            self.batches.covering.clear();
             self.batches.by_payload.clear();
         }
         let mut wanted = Wanted::default();
         for want in wants {
             let log_id = want.log_id;
+            self.batches.covering.extend((!want.covered.is_empty()).then_some(log_id));
             // It may be asked for once more.
             self.batches.waiting.remove(&log_id);
             wanted.delivered.extend(self.deliver(want, 0));
@@ -422,8 +426,9 @@ impl<T> Join<T> {
     /// Drops the inline payloads of batches that are committed here. Those that were fetched go on
     /// waiting, but only so that late uploads of their entries are removed.
     pub fn committed(&mut self, index: Index) {
-        let wants = self.batches.waiting.values_mut().map(|(want, _)| want);
-        wants.filter(|want| want.log_id.index <= index).for_each(|want| want.covered = Vec::new());
+        for log_id in self.batches.covering.extract_if(|it| it.index <= index) {
+            self.batches.waiting.entry(log_id).and_modify(|(want, _)| want.covered = Vec::new());
+        }
     }
 
     /// Lets go of uploads of these entries: they came with their payloads. Not all that came before

@@ -6,7 +6,7 @@
 //! Never:  waits for anything but the disk: a shell calls it where that may take its time.
 
 use bytes::Bytes;
-use loglog_proto::entry::{Prefix, encode_into};
+use loglog_proto::entry::{OVERHEAD, Prefix, encode_into};
 use loglog_proto::error::{Code, Detail, Refusal};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::{BATCH_BYTES, BATCH_BYTES_MAX};
@@ -92,7 +92,8 @@ pub fn unsynced(batch: &NewBatch, copy: Copy) -> Option<Copied> {
     if (copy.first, copy.last, copy.offset) != (batch.log_id.index, batch.log_id, batch.offset) {
         return None;
     }
-    let mut bytes = Vec::new();
+    let length = batch.entries.iter().map(|entry| entry.payload.len() + OVERHEAD).sum();
+    let mut bytes = Vec::with_capacity(length);
     for (at, entry) in batch.entries.iter().enumerate() {
         let prefix = Prefix {
             kind: entry.kind,
@@ -130,10 +131,13 @@ pub fn locate(reader: &LogReader, committed: Index, locate: Locate) -> Result<Lo
 }
 
 fn check_held(reader: &LogReader, batch: LogId) -> Result<(), Refusal> {
-    if reader.holds(batch) {
-        return Ok(());
-    }
-    Err(Refusal::new(Code::NotUploaded, format!("batch {batch} is not in this node's log")))
+    if reader.holds(batch) { Ok(()) } else { Err(not_held(batch)) }
+}
+
+/// The answer for a batch that this node's log does not have.
+#[must_use]
+pub fn not_held(batch: LogId) -> Refusal {
+    Refusal::new(Code::NotUploaded, format!("batch {batch} is not in this node's log"))
 }
 
 fn refusal(error: ReadError) -> Refusal {
