@@ -10,15 +10,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use loglog_proto::{Length, Offset};
 
-use crate::error::{Meant, to_usize};
+use crate::error::Meant;
 use crate::reader::{LogReader, ReadError};
 use crate::scan::position;
 use crate::shared::Segment;
 use crate::vfs::{VfsFile, read_exact_at};
 
-/// A sweep reads in pieces of this size, into a buffer that stays in the processor's cache.
-const PIECE_BYTES: usize = 256 << 10;
-/// It goes so far behind the range that was missing.
+/// A sweep goes so far behind the range that was missing.
 const SWEEP_BYTES: u64 = 2 << 20;
 /// One request sweeps no more, since the other reads of its connection wait.
 const SWEEPS_MAX: usize = 8;
@@ -51,13 +49,9 @@ impl Place<'_> {
     }
 
     /// Brings the bytes from here on into the page cache. Errors are met by whoever needs them.
-    fn sweep(&self, piece: &mut Vec<u8>) {
+    fn sweep(&self) {
         let Source { segment, file } = &*self.source;
-        let end = self.position() + (segment.end - self.offset).get().min(SWEEP_BYTES);
-        piece.resize(PIECE_BYTES, 0);
-        for at in (self.position()..end).step_by(PIECE_BYTES) {
-            let _ = file.read_at(&mut piece[..PIECE_BYTES.min(to_usize(end - at))], at);
-        }
+        file.sweep(self.position(), (segment.end - self.offset).get().min(SWEEP_BYTES));
     }
 }
 
@@ -77,15 +71,14 @@ impl LogReader {
         let all = ranges.iter().map(|it| (it.end - it.start).as_usize());
         let mut bytes = vec![0; all.fold(0, usize::saturating_add).min(max)];
         let mut places = self.places(ranges, &mut bytes, committed)?.into_iter();
-        let (mut sweeps, mut piece) = (if is_dense { SWEEPS_MAX } else { 0 }, Vec::new());
-        let mut is_announced = false;
+        let (mut sweeps, mut is_announced) = (if is_dense { SWEEPS_MAX } else { 0 }, false);
         while let Some(mut place) = places.next() {
             if !is_announced && place.read_cached() {
                 continue;
             }
             if sweeps > 0 {
                 sweeps -= 1;
-                place.sweep(&mut piece);
+                place.sweep();
             } else if !std::mem::replace(&mut is_announced, true) {
                 for it in std::iter::once(&place).chain(places.as_slice()) {
                     it.source.file.announce(it.position(), it.into.len() as u64);

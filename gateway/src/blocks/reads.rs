@@ -9,6 +9,7 @@ use bytes::{Bytes, BytesMut};
 use futures_util::future::join_all;
 use loglog_client::{Client, Error, Length, Offset, ReadOptions};
 use loglog_ingress::{Owner, Quota};
+use loglog_platform::machine;
 use loglog_proto::entry::PREFIX;
 use loglog_proto::limits::POSITION_MAX;
 
@@ -21,6 +22,9 @@ const SPAN_BYTES: u64 = 1 << 20;
 const GAP_BYTES: u64 = 256 << 10;
 /// If at least this part of a stretch of the log is wanted, a disk is fastest if it reads all.
 const DENSE_PART: u64 = 3;
+/// To decode a smaller block takes less time than handing it to another thread. A larger one would
+/// hold up the sending of answers.
+const DECODED_AT_ONCE_BYTES: u32 = 512 << 10;
 
 /// A row, and where its body lies.
 type Placed<'a> = (Range<u64>, &'a mut Row);
@@ -62,12 +66,17 @@ pub async fn read_bodies(log: &Client, block: &Block) -> Result<Bodies, ReadErro
     read_decoded(log, block, format::decode_bodies).await
 }
 
-async fn read_decoded<T>(
+async fn read_decoded<T: Send + 'static>(
     log: &Client,
     block: &Block,
     decode: fn(&Summary, &Bytes) -> Option<T>,
 ) -> Result<T, ReadError> {
-    if let Some(decoded) = decode(&block.summary, &read(log, block.place()).await?) {
+    let (summary, bytes) = (block.summary.clone(), read(log, block.place()).await?);
+    let decoded = match summary.length < DECODED_AT_ONCE_BYTES {
+        true => decode(&summary, &bytes),
+        false => machine::blocking(move || decode(&summary, &bytes)).await.flatten(),
+    };
+    if let Some(decoded) = decoded {
         return Ok(decoded);
     }
     let bytes = read_checked(log, block.entry_at, &block.place()).await?;
@@ -150,11 +159,10 @@ async fn gather(
     ranges: &[Range<u64>],
     readers: usize,
 ) -> Result<Option<Bytes>, Error> {
-    let wanted: u64 = ranges.iter().map(|it| it.end - it.start).sum();
-    let stretch = ranges.first().zip(ranges.last()).map_or(0, |(a, z)| z.end.abs_diff(a.start));
-    // One range alone tells nothing of what lies around it.
-    let is_dense =
-        ranges.len() > 1 && wanted.saturating_mul(readers as u64 * DENSE_PART) >= stretch;
+    // Each range counts with the gap before it. That of the first is unknown.
+    let wanted: u64 = ranges.iter().skip(1).map(|it| it.end - it.start).sum();
+    let stretch = ranges.first().zip(ranges.last()).map_or(0, |(a, z)| z.end.abs_diff(a.end));
+    let is_dense = wanted > 0 && wanted.saturating_mul(readers as u64 * DENSE_PART) >= stretch;
     log.gather(ranges.iter().map(|it| Offset::new(it.start)..Offset::new(it.end)), is_dense).await
 }
 

@@ -56,6 +56,14 @@ pub(super) fn announce(file: &File, pos: u64, len: u64) {
     let _ = rustix::fs::fadvise(file, pos, std::num::NonZeroU64::new(len), Advice::WillNeed);
 }
 
+/// As [`super::VfsFile::sweep`]. Unlike an announcement, this has the kernel read ahead, and into
+/// large pages.
+pub(super) fn sweep(file: &File, mut pos: u64, len: u64) {
+    if let (Ok(null), Ok(len)) = (File::options().write(true).open("/dev/null"), len.try_into()) {
+        let _ = rustix::fs::sendfile(null, file, Some(&mut pos), len);
+    }
+}
+
 /// As [`super::VfsFile::forget_cached`].
 pub(super) fn forget_cached(file: &File) {
     // A hint only: if it is ignored, the second reading sees what the first one saw.

@@ -108,6 +108,9 @@ pub trait VfsFile: Send + Sync + fmt::Debug {
     /// Has the disk begin to read these bytes. A hint only.
     fn announce(&self, _pos: u64, _len: u64) {}
 
+    /// Brings these bytes into the page cache as a sequential read does, and copies none. A hint only.
+    fn sweep(&self, _pos: u64, _len: u64) {}
+
     /// Writes all of `bytes` at `pos`. Nothing is durable yet. A failure is final, and any part may
     /// have been written (S2).
     fn write_all_at(&self, bytes: &[u8], pos: u64) -> io::Result<()>;

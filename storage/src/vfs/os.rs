@@ -260,6 +260,10 @@ impl VfsFile for OsFile {
         system::announce(&self.file, pos, len);
     }
 
+    fn sweep(&self, pos: u64, len: u64) {
+        system::sweep(&self.file, pos, len);
+    }
+
     fn write_all_at(&self, bytes: &[u8], pos: u64) -> io::Result<()> {
         self.file.write_all_at(bytes, pos)
     }

@@ -48,6 +48,8 @@ pub(super) fn read_cached(_: &File, _: &mut [u8], _: u64) -> Option<usize> {
 
 pub(super) fn announce(_: &File, _: u64, _: u64) {}
 
+pub(super) fn sweep(_: &File, _: u64, _: u64) {}
+
 /// No call does this for one file.
 pub(super) fn forget_cached(_: &File) {}
 
