@@ -14,6 +14,7 @@ use crate::command::{Fork, Format};
 use crate::error::StoreError;
 use crate::gateway::Gateway;
 use crate::pages::{ADVANCE_BYTES_MAX, Advance, PAGE_BYTES, View};
+use crate::replays::Replays;
 use crate::rules::Stream;
 use crate::store::Store;
 
@@ -24,7 +25,8 @@ const TRIES_MAX: usize = 4;
 
 pub(crate) struct Fetcher {
     pub(crate) reads: Quota,
-    blocks: Cache<Arc<[Row]>>,
+    pub(crate) blocks: Cache<Arc<[Row]>>,
+    pub(crate) replays: Replays,
     pub(crate) recent: Recent,
 }
 
@@ -60,6 +62,8 @@ pub(crate) struct ForkBase {
 /// Some of the wanted bytes, and the positions that their stream contributes.
 pub(crate) struct Part {
     pub(crate) source: Source,
+    /// The id of that stream.
+    id: u64,
     pub(crate) range: Range<u64>,
 }
 
@@ -68,9 +72,23 @@ pub(crate) enum Source {
     Block(Block),
 }
 
+/// How much of a range is fetched.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Portion {
+    /// A page, which further ones will follow.
+    Page,
+    /// [`Fetched::oldest`] is then exact.
+    All,
+}
+
 impl Default for Fetcher {
     fn default() -> Self {
-        Self { reads: Quota::new(READS_MAX), blocks: Cache::default(), recent: Recent::default() }
+        Self {
+            reads: Quota::new(READS_MAX),
+            blocks: Cache::default(),
+            replays: Replays::default(),
+            recent: Recent::default(),
+        }
     }
 }
 
@@ -93,7 +111,7 @@ pub(crate) fn locate(
         // The view is older than this, so it still has what has not reached a block.
         let stored_end = store.stored_end(owner).min(range.end);
         view.walk_own(owner, range.start..stored_end.min(enough), |row| {
-            parts.push(Part { source: Source::Row(row), range: range.clone() });
+            parts.push(Part { source: Source::Row(row), id: owner, range: range.clone() });
             true
         })?;
         range.start = range.start.max(stored_end);
@@ -105,7 +123,7 @@ pub(crate) fn locate(
                 sequence.blocks(wanted.start).take_while(|it| it.summary.base < wanted.end);
             let loose = sequence.loose(wanted.start).take_while(|it| it.base < wanted.end);
             let sources = blocks.cloned().map(Source::Block).chain(loose.cloned().map(Source::Row));
-            parts.extend(sources.map(|source| Part { source, range: range.clone() }));
+            parts.extend(sources.map(|source| Part { source, id: owner, range: range.clone() }));
             Some(())
         });
     }
@@ -113,28 +131,36 @@ pub(crate) fn locate(
 }
 
 impl Gateway {
-    /// The first chunks of `range` in the stream with this id: at least `bytes_min`, or all.
+    /// The first chunks of `range` in the stream with this id.
     async fn fetch_once(
         self: &Arc<Self>,
         owner: Owner,
         (id, range): (u64, Range<u64>),
-        bytes_min: u64,
+        portion: Portion,
     ) -> Result<Fetched, FetchError> {
+        let bytes_min = if portion == Portion::All { u64::MAX } else { PAGE_BYTES };
         let (mut at, enough) = (range.start, range.end.min(range.start.saturating_add(bytes_min)));
         let is_quick = range.end.saturating_sub(at) < PAGE_BYTES / 16 || self.store.has_no_data();
         let locating = move |store: &Store| store.read(|it| locate(store, it, (id, range), enough));
         let parts = if is_quick { locating(&self.store) } else { self.with_store(locating).await };
 
-        let Fetcher { reads, blocks, recent } = &self.fetcher;
+        let Fetcher { reads, blocks, recent, .. } = &self.fetcher;
         recent.note_reader(self.progress.applied());
         let (mut rows, mut fetched) = (Vec::new(), Fetched::default());
         let mut needs = |offset| fetched.oldest = fetched.oldest.into_iter().chain([offset]).min();
-        for Part { source, range } in parts?.ok_or(FetchError::Missing)? {
+        for Part { source, id, range } in parts?.ok_or(FetchError::Missing)? {
             match source {
                 Source::Row(row) => rows.push((row, range.end)),
                 Source::Block(block) => {
                     needs(block.entry_at);
-                    let all = blocks.rows_of(&self.log, (reads, owner), &block).await?;
+                    let replayed = match portion {
+                        Portion::Page => self.replayed(owner, (id, &range), &block).await,
+                        Portion::All => None,
+                    };
+                    let all = match replayed {
+                        Some(all) => all,
+                        None => blocks.rows_of(&self.log, (reads, owner), &block).await?,
+                    };
                     let wanted = range.start.cast_signed()..range.end.min(enough).cast_signed();
                     let first = all.partition_point(|row| row.last < wanted.start);
                     let own = all[first..].iter().take_while(|row| row.base < wanted.end);
@@ -170,7 +196,7 @@ impl Gateway {
         // was trimmed before. Only what still lies there is lost.
         let mut known_start = Offset::ZERO;
         for _ in 0..TRIES_MAX {
-            match self.fetch_once(owner, (id, range.clone()), PAGE_BYTES).await {
+            match self.fetch_once(owner, (id, range.clone()), Portion::Page).await {
                 Err(FetchError::Log(ReadError::Log(Error::Trimmed { offset, start })))
                     if offset >= known_start =>
                 {
@@ -208,7 +234,7 @@ impl Gateway {
         let Some((position, source)) = found else { return Ok(ForkBase::default()) };
         let mut base = ForkBase::default();
         let mut fetch = async |range: Range<u64>| {
-            let fetched = match self.fetch_once(owner, (source.id, range), u64::MAX).await {
+            let fetched = match self.fetch_once(owner, (source.id, range), Portion::All).await {
                 Err(FetchError::Missing) => Fetched::default(),
                 fetched => fetched?,
             };

@@ -46,6 +46,7 @@ mod paths;
 mod producers;
 mod query;
 mod read;
+mod replays;
 mod reply;
 mod routes;
 mod rules;

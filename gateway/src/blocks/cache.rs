@@ -40,6 +40,15 @@ impl<V: Clone> Cache<V> {
         self.0.lock().insert(offset, value, bytes);
     }
 
+    /// For the last reader of a value. Its memory is then reused while it is in the processor's cache.
+    pub fn remove(&self, offset: u64) -> Option<V> {
+        let kept = &mut *self.0.lock();
+        let value = kept.values.remove(&offset)?;
+        let at = kept.order.iter().position(|(it, _)| *it == offset);
+        kept.bytes -= at.and_then(|at| kept.order.remove(at)).map_or(0, |(_, bytes)| bytes);
+        Some(value)
+    }
+
     /// A new value is the default one, and counts as so many `bytes`.
     pub fn get_or_insert(&self, offset: u64, bytes: usize) -> V
     where
@@ -100,5 +109,8 @@ mod tests {
             cache.insert(offset, offset, BYTES_MAX / 4);
         }
         assert_eq!([1, 2, 3, 4].map(|it| cache.get(it)), [None, Some(2), Some(3), Some(4)]);
+        assert_eq!([cache.remove(3), cache.remove(3)], [Some(3), None]);
+        cache.insert(5, 5, BYTES_MAX / 4);
+        assert_eq!([2, 4, 5].map(|it| cache.get(it)), [Some(2), Some(4), Some(5)]);
     }
 }
