@@ -250,8 +250,9 @@ pub mod kafka {
     /// The fields of all other requests: some 100 MB.
     pub const FIELDS_QUOTA: usize = 1 << 20;
 
-    /// The batches in the answer to a Fetch, unless its first is larger.
-    pub const FETCH_BYTES_MAX: usize = 4 << 20;
+    /// The batches in the answer to a Fetch, unless its first is larger. All are read before the
+    /// first is sent, which a slow disk or archive must manage within the wait for the log.
+    pub const FETCH_BYTES_MAX: usize = 16 << 20;
     /// How long a Fetch waits for records. It holds its quota meanwhile.
     pub const FETCH_WAIT_MAX: Duration = Duration::from_secs(30);
     /// Bytes of batches that consumers have not taken yet.

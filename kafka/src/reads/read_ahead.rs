@@ -1,4 +1,4 @@
-//! Prepares the blocks of a consumer's next answer, while it takes the present one.
+//! Prepares the blocks of a consumer's next answers, while it takes the present one.
 
 use std::sync::Arc;
 
@@ -10,9 +10,14 @@ use loglog_platform::machine;
 use crate::gateway::Gateway;
 use crate::reads::log_reads::Asker;
 use crate::reads::prefetch::Prefetch;
-use crate::reads::replays;
+use crate::reads::replays::{self, Use};
 use crate::service::Service;
 
+/// A consumer of few partitions gets several blocks of each, up to about so many bytes in all. A disk
+/// then has enough to do.
+pub(crate) const BYTES_MIN: usize = 4 << 20;
+/// No more is read ahead of one consumer, which is half of the cache.
+pub(crate) const BYTES_MAX: usize = 8 << 20;
 /// After two misses in a row, so many Fetches read nothing ahead. That bounds the waste for a
 /// client that seeks, and for more consumers than the cache can serve.
 const RESTS: u8 = 8;
@@ -56,7 +61,8 @@ pub(crate) fn begin(
     }
     machine::spawn(async move {
         let (_permit, asker) = (permit, Asker { gateway: &gateway, service: &service, owner });
-        let preparing = join_all(blocks.iter().map(|it| replays::prepare(asker, it, partitions)));
+        let prepare = |block| replays::prepare(asker, (block, Use::Later), partitions);
+        let preparing = join_all(blocks.iter().map(prepare));
         // The Fetch that needs a block meets its error again, and tells it.
         drop(gateway.progress.unless_ended(preparing).await);
     });

@@ -29,14 +29,25 @@ pub(crate) fn is_cached(gateway: &Gateway, block: &Block) -> bool {
     gateway.replays.get(block.offset).is_some()
 }
 
+/// Whether a later answer needs a prepared block.
+#[derive(Clone, Copy)]
+pub(crate) enum Use {
+    Later,
+    /// The block leaves the cache, so that a large answer evicts nothing that was read ahead.
+    Last,
+}
+
 /// For a consumer of so many `partitions`. The cell stays empty if the block cannot be had whole.
 pub(crate) async fn prepare(
     asker: Asker<'_>,
-    block: &Block,
+    (block, usage): (&Block, Use),
     partitions: usize,
 ) -> Verdict<Arc<OnceCell<Prepared>>> {
-    let bytes = block.weight() + block.summary.length as usize / 4;
-    let cell = asker.gateway.replays.get_or_insert(block.offset, bytes);
+    let (cache, bytes) = (&asker.gateway.replays, block.summary.length as usize / 4);
+    let cell = match usage {
+        Use::Later => cache.get_or_insert(block.offset, block.weight() + bytes),
+        Use::Last => cache.remove(block.offset).unwrap_or_default(),
+    };
     let read = async || match log_reads::bodies_of(asker, block, partitions).await {
         Ok(bodies) => bodies.map(Prepared::of).ok_or(None),
         Err(refusal) => Err(Some(refusal)),
@@ -55,8 +66,13 @@ pub(crate) async fn read(
     offsets: &Range<i64>,
     (mut bytes_max, mut is_first): (usize, bool),
 ) -> Verdict<Option<Vec<Bytes>>> {
-    let mut runs = Vec::new();
-    for cell in join_all(blocks.iter().map(|it| prepare(asker, it, partitions))).await {
+    let (mut runs, mut bytes) = (Vec::new(), 0);
+    let preparing = blocks.iter().map(|block| {
+        bytes += block.summary.body_bytes as usize;
+        let is_taken_whole = bytes <= bytes_max && block.summary.last < offsets.end;
+        prepare(asker, (block, if is_taken_whole { Use::Last } else { Use::Later }), partitions)
+    });
+    for cell in join_all(preparing).await {
         let cell = cell?;
         let Some(prepared) = cell.get() else { return Ok(None) };
         let (run, is_full) = prepared.slice(offsets, bytes_max, is_first);

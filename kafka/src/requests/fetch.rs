@@ -13,7 +13,7 @@
 //! 2. in a block of the log, or in the entry of its Produce at which the block's row points;
 //! 3. in a loose row in memory, or in the entry at which that row points.
 //!
-//! An answer is far smaller than clients allow, and their ways of ordering partitions rely on
+//! An answer may be smaller than a client allows, and clients' ways of ordering partitions rely on
 //! getting all that they allow. So once an answer is full, a connection's partitions take turns:
 //! each gets its whole share or nothing, and the next answer begins with the first left out.
 
@@ -91,6 +91,8 @@ struct Plan {
     has_more: bool,
     /// The number of the partition from which on all wait for the next answer.
     cut_at: Option<usize>,
+    /// Blocks that begin so near behind those of a partition may be read ahead.
+    ahead_bytes: usize,
 }
 
 /// The blocks from which a partition of the plan gets its rows.
@@ -98,8 +100,8 @@ struct Unread {
     /// Its number in the plan.
     partition: usize,
     blocks: Vec<Block>,
-    /// The one behind them.
-    next: Option<Block>,
+    /// Those behind them, as far as they may be read ahead.
+    later: Vec<Block>,
     offsets: Range<i64>,
     /// Its rows take up to so many bytes. The plan's first row may be larger.
     bytes_max: usize,
@@ -327,7 +329,9 @@ impl Plan {
         bytes_max: usize,
         may_use_store: bool,
     ) -> StoreResult<Option<Self>> {
-        let (mut plan, reads_committed) = (Self::default(), query.reads_committed);
+        let ahead_bytes = (read_ahead::BYTES_MIN / query.wanted.len().max(1)).max(1);
+        let mut plan = Self { ahead_bytes, ..Self::default() };
+        let reads_committed = query.reads_committed;
         for wanted in &query.wanted {
             let replica = gateway.replica();
             let stays = check_not_moved(gateway, &replica, began_at, &wanted.topic, wanted.index);
@@ -414,7 +418,7 @@ impl Plan {
             *fetched = Fetched::nothing(fetched.bounds);
         }
         if let Some(unread) = self.unread.last_mut().filter(|it| it.partition == last) {
-            unread.next = unread.blocks.drain(..).next().or(unread.next.take());
+            unread.later.splice(..0, unread.blocks.drain(..));
         }
     }
 
@@ -441,11 +445,17 @@ impl Plan {
         }
         let end = blocks.last().map_or(offsets.start, |it| it.summary.last + 1);
         let (partition, bytes_max) = (self.partitions.len(), limit.saturating_sub(before));
-        let next = sequence.blocks(end).next().filter(|it| it.summary.base < offsets.end).cloned();
+        let mut ahead = 0;
+        let is_near = |it: &&Block| {
+            let is_near = it.summary.base < offsets.end && ahead < self.ahead_bytes;
+            ahead += it.weight();
+            is_near
+        };
+        let later = sequence.blocks(end).take_while(is_near).cloned().collect();
         self.unread.push(Unread {
             partition,
             blocks,
-            next,
+            later,
             offsets,
             bytes_max,
             is_first: before == 0,
@@ -490,7 +500,7 @@ impl Plan {
 impl Unread {
     /// The first offset of the log that it needs.
     fn oldest(&self) -> Option<u64> {
-        self.blocks.iter().chain(&self.next).map(|it| it.extent().start).min()
+        self.blocks.iter().chain(self.later.first()).map(|it| it.extent().start).min()
     }
 
     /// Returns either runs or rows. Aborts are compared with rows.
@@ -549,15 +559,17 @@ fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
     let first = cut_at.unwrap_or(0);
     let (later, sooner) = unread.split_at(unread.partition_point(|it| it.partition < first));
     let (mut blocks, mut bytes) = (Vec::new(), 0);
-    for Unread { partition, next, offsets, .. } in sooner.iter().chain(later) {
-        let (Some(block), Ok(fetched)) = (next, &partitions[*partition]) else { continue };
-        bytes += block.weight();
-        if bytes > query.bytes_max.min(FETCH_BYTES_MAX) {
-            break;
+    for Unread { partition, later, offsets, .. } in sooner.iter().chain(later) {
+        let Ok(fetched) = &partitions[*partition] else { continue };
+        for block in later {
+            bytes += block.weight();
+            if bytes > read_ahead::BYTES_MAX {
+                return blocks;
+            }
+            let is_suited =
+                replays::is_suited(block, offsets.start, query.wanted[*partition].bytes_max);
+            blocks.extend((is_suited && fetched.aborts.is_empty()).then(|| block.clone()));
         }
-        let is_suited =
-            replays::is_suited(block, offsets.start, query.wanted[*partition].bytes_max);
-        blocks.extend((is_suited && fetched.aborts.is_empty()).then(|| block.clone()));
     }
     blocks
 }
@@ -576,7 +588,7 @@ fn prefetch(session: &Session, query: &Query, Plan { unread, cut_at, .. }: &Plan
         let place = |it: &Unread| {
             Some((
                 query.wanted[it.partition].find(&replica).ok()?.0,
-                it.next.as_ref()?.summary.last,
+                it.later.first()?.summary.last,
             ))
         };
         sooner.iter().chain(later).filter_map(place).collect()

@@ -96,6 +96,13 @@ fn partitions_with_a_backlog_advance_alike_in_a_fixed_order() {
     let mut request = scene.fetch(0, 0);
     request.topics = (0..10).rev().flat_map(|index| scene.fetch(index, 0).topics).collect();
     request.topics.iter_mut().for_each(|it| it.partitions[0].partition_max_bytes = 1 << 20);
+    let all = client.ask(12, &request).responses.into_iter().flat_map(|it| it.partitions);
+    assert!(all.map(|it| it.records.unwrap().len()).all(|it| it > 800_000), "each gets its share");
+
+    // This leaves 4 MiB for an answer.
+    let quota = &served.service.quotas.records;
+    until("the end of reading ahead", || quota.held() == 0);
+    let _held = quota.try_take(Owner::name("all"), RECORDS_QUOTA / 3 - (4 << 20)).unwrap();
     let answers = [(); 2].map(|()| client.ask(12, &request).responses);
     let partitions = answers.iter().flatten().flat_map(|it| &it.partitions);
     let with_records = partitions.filter(|it| it.records != Some(Bytes::new()));

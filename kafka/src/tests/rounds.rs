@@ -134,9 +134,11 @@ fn a_replay_finds_the_next_block_prepared() {
         let batches = client.ask(11, &fetch).responses[0].partitions.remove(0).records;
         let new = records(batches.unwrap());
         assert!(!new.is_empty());
+        if read.is_empty() {
+            let cell = || gateway.replays.get(second.offset);
+            until("the second block is prepared", || cell().is_some_and(|it| it.initialized()));
+        }
         read.extend(new.into_iter().map(|it| (it.offset, it.value.unwrap())));
-        let is_prepared = || gateway.replays.get(second.offset).is_some_and(|it| it.initialized());
-        until("the second block is prepared", is_prepared);
     }
     assert!(read.into_iter().eq((0..).zip(values.into_iter().map(Bytes::from))));
 }

@@ -6,9 +6,7 @@ use std::thread;
 use kafka_protocol::ResponseError;
 use kafka_protocol::messages::*;
 use kafka_protocol::records::Record;
-use loglog_ingress::limits::kafka::{
-    FETCH_BYTES_MAX, FIELDS_MAX, RECORDS_QUOTA, REQUEST_BYTES_MAX,
-};
+use loglog_ingress::limits::kafka::{FIELDS_MAX, RECORDS_QUOTA, REQUEST_BYTES_MAX};
 use loglog_integration_tests::until;
 
 use super::{MEMORY_MAX, Trial};
@@ -41,22 +39,23 @@ fn deaf(trial: &Trial, clients: usize, request: &[u8]) -> Vec<Connection> {
 }
 
 fn unread_answers(trial: &Trial) -> Vec<Connection> {
+    const ANSWER_BYTES: usize = 4 << 20;
     let (mut client, scene) = (trial.gateway.connect(), Scene::named("large"));
     client.ask(7, &scene.create("delete"));
     for _ in 0..4 {
         client.ask(9, &scene.produce(0, batch([record("k", &"v".repeat(1_000_000))])));
     }
     let mut join = scene.join(text(""));
-    join.protocols[0].metadata = vec![0; FETCH_BYTES_MAX].into();
+    join.protocols[0].metadata = vec![0; ANSWER_BYTES].into();
     let scene = Scene { member: client.ask(3, &join).member_id, ..scene };
     client.exchange(&scene.sample(ApiKey::SyncGroup, 0).request).unwrap();
 
-    let clients = MEMORY_MAX / FETCH_BYTES_MAX + 50;
+    let clients = MEMORY_MAX / ANSWER_BYTES + 50;
     let mut all = deaf(trial, clients, &encode(12, &scene.fetch(0, 0)));
     all.iter().for_each(|it| it.0.set_nonblocking(true).unwrap());
     until("the answers fill the quota", DEADLINE, || {
         all.iter().filter(|it| it.0.peek(&mut [0]).is_ok()).count()
-            >= RECORDS_QUOTA / FETCH_BYTES_MAX / 2
+            >= RECORDS_QUOTA / ANSWER_BYTES / 2
     });
     all.extend(deaf(trial, clients, &scene.sample(ApiKey::DescribeGroups, 5).request));
     trial.assert_unharmed("unread answers");
