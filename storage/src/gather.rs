@@ -20,6 +20,8 @@ use crate::vfs::{VfsFile, read_exact_at};
 const SWEEP_BYTES: u64 = 2 << 20;
 /// One request sweeps no more, since the other reads of its connection wait.
 const SWEEPS_MAX: usize = 8;
+/// It holds no more files open. The ranges in further ones are left to the next request.
+const FILES_MAX: usize = 8;
 
 /// The part of a range that lies in one segment.
 struct Place<'a> {
@@ -56,7 +58,7 @@ impl Place<'_> {
 }
 
 impl LogReader {
-    /// The first `max` bytes of `ranges`, one after the other. They are not checked. `is_dense`
+    /// Up to `max` of the first bytes of `ranges`, one after the other. They are not checked. `is_dense`
     /// says whether much of what lies between them will be read, too.
     ///
     /// # Errors
@@ -70,7 +72,8 @@ impl LogReader {
     ) -> Result<Bytes, (Offset, ReadError)> {
         let all = ranges.iter().map(|it| (it.end - it.start).as_usize());
         let mut bytes = vec![0; all.fold(0, usize::saturating_add).min(max)];
-        let mut places = self.places(ranges, &mut bytes, committed)?.into_iter();
+        let (places, left_out) = self.places(ranges, &mut bytes, committed)?;
+        let mut places = places.into_iter();
         let (mut sweeps, mut is_announced) = (if is_dense { SWEEPS_MAX } else { 0 }, false);
         while let Some(mut place) = places.next() {
             if !is_announced && place.read_cached() {
@@ -86,17 +89,20 @@ impl LogReader {
             }
             place.read().map_err(|error| (place.offset, error))?;
         }
+        bytes.truncate(bytes.len() - left_out);
         Ok(bytes.into())
     }
 
-    /// Fills in what the log's tail has, and returns the rest.
+    /// Fills in what the log's tail has, and returns the rest. Also returns how many of the last
+    /// bytes it has left out.
     fn places<'a>(
         &self,
         ranges: &[Range<Offset>],
         mut rest: &'a mut [u8],
         committed: Offset,
-    ) -> Result<Vec<Place<'a>>, (Offset, ReadError)> {
+    ) -> Result<(Vec<Place<'a>>, usize), (Offset, ReadError)> {
         let mut places = Vec::<Place<'_>>::with_capacity(ranges.len());
+        let mut files = 0;
         for range in ranges {
             let mut offset = range.start;
             while offset < range.end && !rest.is_empty() {
@@ -111,16 +117,18 @@ impl LogReader {
                     let source = match places.last().filter(|it| it.source.segment.id == segment.id)
                     {
                         Some(last) => Arc::clone(&last.source),
-                        None => Arc::new(Source {
-                            file: self.open(&segment, offset).map_err(failed)?,
-                            segment,
-                        }),
+                        None if files == FILES_MAX => return Ok((places, len + rest.len())),
+                        None => {
+                            files += 1;
+                            let file = self.open(&segment, offset).map_err(failed)?;
+                            Arc::new(Source { file, segment })
+                        }
                     };
                     places.push(Place { offset, source, into });
                 }
                 offset += Length::of(len);
             }
         }
-        Ok(places)
+        Ok((places, 0))
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use loglog_gateway::blocks::{Block, Cache, Row, load_bodies};
 use loglog_ingress::Owner;
 use loglog_platform::machine;
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, Semaphore};
 
 use crate::chunks::{self, stream_id};
 use crate::fetch::Fetcher;
@@ -18,16 +18,31 @@ use crate::gateway::Gateway;
 /// A block's rows with their bodies, or `None` if some cannot be had.
 type Loaded = Arc<OnceCell<Option<Arc<[Row]>>>>;
 
-/// By the offsets of their blocks. Who finds one that is being read waits for that read.
-#[derive(Default)]
-pub(crate) struct Replays(Cache<Loaded>);
+/// So many blocks are read at a time, which is half of the cache. Further ones are read by pages.
+const LOADS_MAX: usize = 8;
+/// A decoded row takes up to so many times the bytes that it has in its block.
+const MEMORY_PER_BYTE: usize = 6;
+
+pub(crate) struct Replays {
+    /// By the offsets of their blocks. Who finds one that is being read waits for that read.
+    cache: Cache<Loaded>,
+    loads: Semaphore,
+}
+
+impl Default for Replays {
+    fn default() -> Self {
+        Self { cache: Cache::default(), loads: Semaphore::new(LOADS_MAX) }
+    }
+}
 
 impl Replays {
-    /// The cell of a block that lies within the `wanted` positions.
+    /// The cell of a block that lies within the `wanted` positions, and points at its bodies.
     fn begin(&self, block: &Block, wanted: &Range<u64>) -> Option<Loaded> {
         let (first, last) = (block.summary.base, block.summary.last);
         let is_wanted = wanted.start.cast_signed() <= first && last < wanted.end.cast_signed();
-        is_wanted.then(|| self.0.get_or_insert(block.offset, block.weight()))
+        let bytes = block.weight() + MEMORY_PER_BYTE * block.summary.length as usize;
+        let is_suited = is_wanted && block.summary.pointed_bytes > block.summary.length;
+        is_suited.then(|| self.cache.get_or_insert(block.offset, bytes))
     }
 }
 
@@ -42,12 +57,13 @@ impl Gateway {
     ) -> Option<Arc<[Row]>> {
         let replays = &self.fetcher.replays;
         let Some(cell) = replays.begin(block, wanted) else {
-            return self.load_whole(owner, block, replays.0.get(block.offset)?).await;
+            return self.load_whole(owner, block, replays.cache.get(block.offset)?).await;
         };
         let next = self.store.switched(|switched| {
             switched.sequences.get(stream_id(id))?.blocks(block.summary.last + 1).next().cloned()
         });
         if let Some(next) = next
+            && replays.cache.get(next.offset).is_none()
             && let Some(cell) = replays.begin(&next, wanted)
         {
             let gateway = Arc::clone(self);
@@ -59,8 +75,9 @@ impl Gateway {
     }
 
     async fn load_whole(&self, owner: Owner, block: &Block, cell: Loaded) -> Option<Arc<[Row]>> {
-        let Fetcher { reads, blocks, recent, .. } = &self.fetcher;
+        let Fetcher { reads, blocks, recent, replays } = &self.fetcher;
         let load = async || {
+            let _load = replays.loads.try_acquire().ok()?;
             let mut rows = blocks.rows_of(&self.log, (reads, owner), block).await.ok()?.to_vec();
             rows.iter_mut().for_each(|row| recent.load(row));
             let all = rows.iter_mut().collect();

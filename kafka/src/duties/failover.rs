@@ -16,8 +16,11 @@ use crate::gateway::timers::LOOK_INTERVAL;
 use crate::state::brokers::Brokers;
 use crate::state::command::Command;
 
-/// An `Alive` that is a quarter of its interval late counts as missing.
-const OVERDUE_AFTER: Duration = Duration::from_millis(ALIVE_INTERVAL.as_secs() * 1250);
+/// From then on the leader is asked about the gateway's node.
+const OVERDUE_AFTER: Duration = ALIVE_INTERVAL.saturating_add(LOOK_INTERVAL);
+/// It must miss the node in every answer for so long. A new leader, or one whose link is just
+/// connecting again, misses a living node for a tick or two.
+const MISSED_MIN: Duration = Duration::from_millis(400);
 /// A leader that takes longer to list the members may have died, and its successor is asked.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
 
@@ -40,19 +43,22 @@ impl Silences {
 }
 
 pub(crate) async fn run(gateway: &Gateway) -> Infallible {
-    let mut silences = Silences::default();
+    let (mut silences, mut missed_since) = (Silences::default(), BTreeMap::new());
     loop {
         sleep(LOOK_INTERVAL).await;
         let (own, now) = (gateway.presence.id, Instant::now());
-        let overdue = silences.overdue(&gateway.replica().state.brokers, own, now);
-        if overdue.is_empty() {
-            continue;
+        let mut overdue = silences.overdue(&gateway.replica().state.brokers, own, now);
+        if !overdue.is_empty() {
+            let list = timeout(ANSWER_WAIT, gateway.log.members()).await.ok().and_then(Result::ok);
+            let missed =
+                list.iter().flat_map(|it| &it.members).filter(|it| it.active == Some(false));
+            overdue.retain(|(id, _)| missed.clone().any(|it| it.node == id.cast_unsigned()));
         }
-        let Ok(Ok(list)) = timeout(ANSWER_WAIT, gateway.log.members()).await else { continue };
+        missed_since.retain(|it, _| overdue.contains(it));
         for (id, alive_at) in overdue {
-            let node = list.members.iter().find(|it| it.node == id.cast_unsigned());
             // The command is void if the log has a later `Alive` that this gateway has not applied.
-            if node.is_some_and(|it| it.active == Some(false))
+            if missed_since.entry((id, alive_at)).or_insert_with(Instant::now).elapsed()
+                >= MISSED_MIN
                 && gateway.submit(Command::Gone { id, alive_at: Some(alive_at) }).await.is_ok()
                 && gateway.replica().state.brokers.tenure(id).is_none()
             {
@@ -92,7 +98,7 @@ mod tests {
         };
         assert_eq!(overdue(0), []);
         announce(3, in_daemon).await;
-        assert_eq!(overdue(2500), []);
-        assert_eq!(overdue(2501), [(2, silent_since)]);
+        assert_eq!(overdue(2100), []);
+        assert_eq!(overdue(2101), [(2, silent_since)]);
     }
 }

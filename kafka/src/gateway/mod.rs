@@ -49,6 +49,8 @@ pub(crate) struct Gateway {
     pub(crate) cleaner: Cleaner,
     pub(crate) blocks: Cache<Arc<[Row]>>,
     pub(crate) replays: Replays,
+    /// Each connection that replays has a clone.
+    pub(crate) replayers: Arc<()>,
     /// Each connection that replays from the archive has a clone.
     pub(crate) archive_replays: Arc<()>,
     pub(crate) recent: Recent,
@@ -100,6 +102,7 @@ impl Gateway {
             progress,
             blocks: Cache::default(),
             replays: Cache::default(),
+            replayers: Arc::default(),
             archive_replays: Arc::default(),
             recent: Recent::default(),
             rounds: std::iter::repeat_with(Round::default).take(threads).collect(),

@@ -16,8 +16,8 @@ use crate::service::Service;
 /// A consumer of few partitions gets several blocks of each, up to about so many bytes in all. A disk
 /// then has enough to do.
 pub(crate) const BYTES_MIN: usize = 4 << 20;
-/// No more is read ahead of one consumer, which is half of the cache.
-pub(crate) const BYTES_MAX: usize = 8 << 20;
+/// All consumers that replay share so many bytes of reading ahead, which is half of the cache.
+const BYTES_MAX: usize = 8 << 20;
 /// After two misses in a row, so many Fetches read nothing ahead. That bounds the waste for a
 /// client that seeks, and for more consumers than the cache can serve.
 const RESTS: u8 = 8;
@@ -29,10 +29,18 @@ pub(crate) struct Predictor {
     pub(crate) turn: Option<(String, i32)>,
     /// How many in a row have not found their first block prepared. The very first could not.
     misses: Option<u8>,
+    /// While it replays, a clone of [`Gateway::replayers`].
+    replayer: Option<Arc<()>>,
     pub(crate) prefetch: Prefetch,
 }
 
 impl Predictor {
+    /// Notes whether the connection replays, and returns its share of reading ahead.
+    pub(crate) fn share(&mut self, gateway: &Gateway, replays: bool) -> usize {
+        self.replayer = replays.then(|| Arc::clone(&gateway.replayers));
+        BYTES_MAX / (Arc::strong_count(&gateway.replayers) - 1).max(1)
+    }
+
     /// Notes a Fetch of blocks, which `is_hit` if its first block was prepared.
     pub(crate) fn should_read_ahead(&mut self, is_hit: bool) -> bool {
         let misses = self.misses.filter(|_| !is_hit).map_or(0, |it| it % (RESTS + 1) + 1);

@@ -66,13 +66,17 @@ pub(crate) async fn read(
     offsets: &Range<i64>,
     (mut bytes_max, mut is_first): (usize, bool),
 ) -> Verdict<Option<Vec<Bytes>>> {
-    let (mut runs, mut bytes) = (Vec::new(), 0);
+    let (mut runs, mut bytes) = (Vec::<Bytes>::new(), 0);
     let preparing = blocks.iter().map(|block| {
         bytes += block.summary.body_bytes as usize;
         let is_taken_whole = bytes <= bytes_max && block.summary.last < offsets.end;
         prepare(asker, (block, if is_taken_whole { Use::Last } else { Use::Later }), partitions)
     });
     for cell in join_all(preparing).await {
+        // The blocks that have come are not kept, so a retry would get no further.
+        if !cell.as_ref().is_ok_and(|it| it.initialized()) && runs.iter().any(|it| !it.is_empty()) {
+            break;
+        }
         let cell = cell?;
         let Some(prepared) = cell.get() else { return Ok(None) };
         let (run, is_full) = prepared.slice(offsets, bytes_max, is_first);

@@ -548,6 +548,7 @@ impl Unread {
 /// The blocks that the answer behind this one will probably have.
 fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
     let Plan { partitions, unread, cut_at, .. } = plan;
+    let share = session.predictor.lock().share(&session.gateway, !unread.is_empty());
     let Some(first) = unread.iter().find_map(|it| it.blocks.iter().find(|block| it.suits(block)))
     else {
         return Vec::new();
@@ -562,10 +563,10 @@ fn next_blocks(session: &Session, query: &Query, plan: &Plan) -> Vec<Block> {
     for Unread { partition, later, offsets, .. } in sooner.iter().chain(later) {
         let Ok(fetched) = &partitions[*partition] else { continue };
         for block in later {
-            bytes += block.weight();
-            if bytes > read_ahead::BYTES_MAX {
+            if bytes >= share {
                 return blocks;
             }
+            bytes += block.weight();
             let is_suited =
                 replays::is_suited(block, offsets.start, query.wanted[*partition].bytes_max);
             blocks.extend((is_suited && fetched.aborts.is_empty()).then(|| block.clone()));
