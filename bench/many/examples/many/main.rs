@@ -7,6 +7,7 @@ mod loglog;
 mod nats;
 mod parts;
 mod redis;
+mod replays;
 mod slow;
 mod system;
 mod table;

@@ -13,7 +13,7 @@ use crate::loglog::{Reader, Writer};
 use crate::slow::with_slow_syncs;
 use crate::system::{Kind, System};
 use crate::table::Table;
-use crate::{Args, Result, tools, topics};
+use crate::{Args, Result, replays, tools, topics};
 
 const SYNC_DELAY: Duration = Duration::from_millis(2);
 /// The time between two samples of the followers' lag, and so its resolution.
@@ -35,6 +35,7 @@ pub(crate) enum Part {
     Gateway,
     Sizes,
     Kafka,
+    Replays,
     Tools,
 }
 
@@ -50,6 +51,7 @@ impl Part {
             Self::Gateway => "The Kafka gateway beside native appends, on one node",
             Self::Sizes => "Three nodes with 40 payloads in flight, by their size",
             Self::Kafka => "Batches per second beside Kafka, by nodes, partitions and load",
+            Self::Replays => "Replays in MB/s beside Kafka, by batch and partitions; followers",
             Self::Tools => "Kafka's own clients against both, by nodes",
         }
     }
@@ -58,7 +60,7 @@ impl Part {
         match self {
             Self::Single | Self::Slow => Some(Kind::Redis),
             Self::Three => Some(Kind::Nats),
-            Self::Kafka | Self::Tools => Some(Kind::Kafka),
+            Self::Kafka | Self::Replays | Self::Tools => Some(Kind::Kafka),
             Self::Followers | Self::Cold | Self::Threads | Self::Gateway | Self::Sizes => None,
         }
     }
@@ -66,6 +68,7 @@ impl Part {
     pub(crate) fn run(self, args: &Args, table: &mut Table) -> Result<()> {
         match self {
             Self::Kafka => topics::beside_kafka(args, table),
+            Self::Replays => replays::beside_kafka(args, table),
             Self::Tools => tools::beside_kafka(args, table),
             _ => (1..=args.rounds).try_for_each(|round| self.run_round(args, round, table)),
         }

@@ -246,10 +246,19 @@ impl System {
 
     /// The bytes that the first server has read from the disk, and not from the page cache.
     pub(crate) fn disk_reads(&self) -> Result<u64> {
+        self.io_count("read_bytes")
+    }
+
+    /// The same with those from the page cache. What `recv` takes from sockets does not count.
+    pub(crate) fn file_reads(&self) -> Result<u64> {
+        self.io_count("rchar")
+    }
+
+    fn io_count(&self, name: &str) -> Result<u64> {
         let path = format!("/proc/{}/io", self.cluster.pids()[0]);
         let text = fs::read_to_string(&path).map_err(|error| format!("{path}: {error}"))?;
-        let bytes = text.lines().find_map(|line| line.strip_prefix("read_bytes: "));
-        Ok(bytes.ok_or_else(|| format!("{path} has no read_bytes"))?.parse()?)
+        let bytes = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
+        Ok(bytes.ok_or_else(|| format!("{path} has no {name}"))?.parse()?)
     }
 
     /// Drops the servers' files from the page cache.

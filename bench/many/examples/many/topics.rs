@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use loglog_bench_many::stats::bytes_text;
 
 use crate::client::{Client, Session};
-use crate::kafka::{Consumer, Producer, Topic};
+use crate::kafka::{Consumer, Producer, Share, Topic};
 use crate::loglog::Writer;
 use crate::parts::{in_turns, load_name};
 use crate::system::{Figures, Kind, System};
@@ -57,11 +57,12 @@ pub(crate) fn delete(topic: Topic, system: &System) -> Result<()> {
 }
 
 /// Writes at least `count` payloads.
-fn fill(mut writers: Client<impl Session>, count: usize) -> Result<()> {
-    let mut written = 0;
+pub(crate) fn fill(mut writers: Client<impl Session>, count: usize) -> Result<()> {
+    // Few payloads are large ones, of which less should be in flight.
+    let (mut written, depth) = (0, (count / 1000).clamp(1, 32));
     while written < count as u64 {
         let until = Instant::now() + Duration::from_millis(50);
-        written += writers.run(32, |_, now| now >= until)?.len();
+        written += writers.run(depth, |_, now| now >= until)?.len();
     }
     writers.drain()
 }
@@ -74,7 +75,7 @@ fn filled_topic(system: &System, partitions: usize) -> Result<Topic> {
 
 /// Records per second.
 fn replay(topic: &Topic) -> Result<f64> {
-    let (mut consumers, began) = (Consumer::connect(topic)?, Instant::now());
+    let (mut consumers, began) = (Consumer::connect(topic, Share::All)?, Instant::now());
     Ok(Consumer::replay(&mut consumers)? as f64 / began.elapsed().as_secs_f64())
 }
 
@@ -143,12 +144,6 @@ pub(crate) fn beside_kafka(args: &Args, table: &mut Table) -> Result<()> {
             // These topics have no limit, so the cleaner must copy ours during the writes.
             let filled = [filled_topic(ours, partitions)?, filled_topic(theirs, partitions)?];
             write_beside_kafka(args, pair, partitions, &place, table)?;
-            // The JVM compiles its code for reading.
-            (0..5).try_for_each(|_| replay(&filled[1]).map(drop))?;
-            for round in 1..=args.rounds {
-                let read = in_turns(round, || replay(&filled[0]), || replay(&filled[1]))?;
-                table.row(&format!("{place}: {REPLAY}")).add_beside_kafka([read.0, read.1, read.1]);
-            }
             filled.into_iter().try_for_each(Topic::delete)?;
         }
     }

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 
 use bytes::{Buf as _, BufMut as _};
 
-pub(crate) use self::consumer::Consumer;
+pub(crate) use self::consumer::{Consumer, Share};
 pub(crate) use self::producer::Producer;
 use self::wire::*;
 use crate::Result;
