@@ -9,11 +9,8 @@ before it says so. So make jobs idempotent.
 
 from __future__ import annotations
 
-import contextlib
 import heapq
-import json
 import sys
-import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
@@ -29,57 +26,54 @@ class Add:
 
 @dataclass
 class Next:
-    """Ends the job that is `done`, and takes the next. `apply` must not read a clock."""
+    """Ends the job that is `done`, and takes the next for so many `seconds`."""
 
-    done: str | None
-    now: float
-    until: float
+    done: int | None
+    seconds: float
 
 
 class Queue:
-    commands = (Add, Next)
-
     def __init__(self) -> None:
-        self.tasks: dict[str, str] = {}
-        # A heap: from when on a job may be taken, its number, and its attempts so far.
-        self.due: list[list[float]] = []
+        self.tasks: dict[int, str] = {}
+        # Two heaps of jobs, each with its attempts so far. Claims begin with their ends.
+        self.ready: list[tuple[int, int]] = []
+        self.claims: list[tuple[float, int, int]] = []
         self.dead: list[str] = []
         self.added = self.done = 0
 
-    def apply(self, command: Add | Next) -> tuple[str, str] | None:
+    def apply(self, command: Add | Next, context: loglog.Context) -> tuple[int, str] | None:
         if isinstance(command, Add):
             self.added += 1
-            self.tasks[str(self.added)] = command.task
-            heapq.heappush(self.due, [0.0, self.added, 0])
+            self.tasks[self.added] = command.task
+            heapq.heappush(self.ready, (self.added, 0))
             return None
         if command.done in self.tasks:
             del self.tasks[command.done]
             self.done += 1
-        while self.has_due(command.now):
-            _, number, attempts = heapq.heappop(self.due)
-            job = str(number)
-            if job in self.tasks and attempts < ATTEMPTS_MAX:
-                heapq.heappush(self.due, [command.until, number, attempts + 1])
-                return job, self.tasks[job]
+        while self.ready:
+            job, attempts = heapq.heappop(self.ready)
             if job in self.tasks:
-                self.dead.append(self.tasks.pop(job))
+                heapq.heappush(self.claims, (context.time + command.seconds, job, attempts + 1))
+                return job, self.tasks[job]
         return None
 
-    def has_due(self, now: float) -> bool:
-        return bool(self.due) and self.due[0][0] <= now
+    def wake_at(self) -> float | None:
+        return self.claims[0][0] if self.claims else None
 
-    def snapshot(self) -> bytes:
-        return json.dumps(vars(self)).encode()
-
-    def restore(self, data: bytes) -> None:
-        vars(self).update(json.loads(data))
+    def wake(self, context: loglog.Context) -> None:
+        while self.claims and self.claims[0][0] <= context.time:
+            _, job, attempts = heapq.heappop(self.claims)
+            if job in self.tasks and attempts < ATTEMPTS_MAX:
+                heapq.heappush(self.ready, (job, attempts))
+            elif job in self.tasks:
+                self.dead.append(self.tasks.pop(job))
 
 
 def work(queue: loglog.Replicated[Queue], run: Callable[[str], object], seconds: float) -> None:
     """Runs jobs until none is open. A job that fails is retried when its `seconds` are over."""
     done = None
     while True:
-        taken, done = queue.propose(Next(done, time.time(), time.time() + seconds)), None
+        taken, done = queue.propose(Next(done, seconds)), None
         if taken:
             try:
                 run(taken[1])
@@ -87,12 +81,9 @@ def work(queue: loglog.Replicated[Queue], run: Callable[[str], object], seconds:
             except Exception as error:  # noqa: BLE001 (whatever a job raises)
                 print(f"{taken[1]} has failed: {error!r}", file=sys.stderr)
             continue
-        while not queue.read_local(lambda state: state.tasks and state.has_due(time.time())):
-            if queue.read_local(lambda state: not state.tasks):
-                return
-            # A claim expires without a command, so the wait begins anew now and then.
-            with contextlib.suppress(TimeoutError):
-                queue.wait_until(lambda it: not it.tasks or it.has_due(time.time()), seconds / 4)
+        queue.wait_until(lambda it: it.ready or not it.tasks)
+        if queue.read_local(lambda it: not it.tasks):
+            return
 
 
 def run_job(task: str) -> None:

@@ -14,10 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
 use common::{Failure, Logs};
-use loglog::{ApplyError, Client, Replicated, Service};
+use loglog::service::Context;
+use loglog::{ApplyError, Client, Replicated, Timed, TimedService};
 use serde::{Deserialize, Serialize};
 
-/// How long a worker has a job. It must exceed the longest job plus the difference of the clocks.
+/// How long a worker has a job. It must exceed the longest job.
 const CLAIM_TIME: Duration = Duration::from_secs(1);
 const ATTEMPTS_MAX: u32 = 3;
 
@@ -31,14 +32,15 @@ pub(crate) struct Job {
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Queue {
     open: BTreeMap<u64, Job>,
-    /// From when on each open job may be taken. A claim moves its job to a later time.
-    due: BTreeSet<(Duration, u64)>,
+    /// The open jobs that no worker has.
+    ready: BTreeSet<u64>,
+    /// The others, by the time at which their claims expire.
+    claims: BTreeSet<(SystemTime, u64)>,
     dead: Vec<Job>,
     added: u64,
     done: u64,
 }
 
-/// `apply` must not read a clock, so the commands bring the time.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Command {
     Add(String),
@@ -46,64 +48,61 @@ pub(crate) enum Command {
     /// claim expires.
     Next {
         done: Option<u64>,
-        now: Duration,
     },
 }
 
-impl Service for Queue {
+impl TimedService for Queue {
     type Command = Command;
     type Output = Option<Job>;
 
-    fn apply(&mut self, command: Command) -> Result<Option<Job>, ApplyError> {
+    fn apply(&mut self, command: Command, context: &Context) -> Result<Option<Job>, ApplyError> {
         match command {
             Command::Add(task) => {
                 self.added += 1;
                 self.open.insert(self.added, Job { id: self.added, task, attempts: 0 });
-                self.due.insert((Duration::ZERO, self.added));
+                self.ready.insert(self.added);
                 Ok(None)
             }
-            Command::Next { done, now } => {
-                self.done += u64::from(done.and_then(|id| self.open.remove(&id)).is_some());
-                Ok(self.take(now))
+            Command::Next { done } => {
+                if let Some(job) = done.and_then(|id| self.open.remove(&id)) {
+                    self.ready.remove(&job.id);
+                    self.done += 1;
+                }
+                Ok(self.take(context.time))
             }
         }
+    }
+
+    fn wake_at(&self) -> Option<SystemTime> {
+        self.claims.first().map(|(end, _)| *end)
+    }
+
+    fn wake(&mut self, context: &Context) -> Result<(), ApplyError> {
+        for (_, id) in self.claims.extract_if(..=(context.time, u64::MAX), |_| true) {
+            match self.open.get(&id) {
+                Some(job) if job.attempts < ATTEMPTS_MAX => drop(self.ready.insert(id)),
+                _ => self.dead.extend(self.open.remove(&id)),
+            }
+        }
+        Ok(())
     }
 }
 
 impl Queue {
-    fn has_due(&self, now: Duration) -> bool {
-        self.due.first().is_some_and(|(due, _)| *due <= now)
+    fn take(&mut self, now: SystemTime) -> Option<Job> {
+        let job = self.open.get_mut(&self.ready.pop_first()?)?;
+        job.attempts += 1;
+        self.claims.insert((now + CLAIM_TIME, job.id));
+        Some(job.clone())
     }
-
-    fn take(&mut self, now: Duration) -> Option<Job> {
-        while self.has_due(now) {
-            let (_, id) = self.due.pop_first()?;
-            match self.open.get_mut(&id) {
-                Some(job) if job.attempts < ATTEMPTS_MAX => {
-                    job.attempts += 1;
-                    self.due.insert((now + CLAIM_TIME, id));
-                    return Some(job.clone());
-                }
-                _ => self.dead.extend(self.open.remove(&id)),
-            }
-        }
-        None
-    }
-}
-
-fn now() -> Duration {
-    SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default()
 }
 
 /// Runs jobs for ever, or dies during its first one.
 async fn work(number: u32, log: &Client, dies: bool) -> Result<(), Failure> {
-    let (queue, mut done) = (Replicated::open(log, "jobs", Queue::default()).await?, None);
+    let (queue, mut done) = (Replicated::open(log, "jobs", Timed(Queue::default())).await?, None);
     loop {
-        let Some(job) = queue.propose(Command::Next { done: done.take(), now: now() }).await?
-        else {
-            // A claim expires without a command, so the wait begins anew now and then.
-            let wait = || queue.wait_until(|queue| queue.has_due(now()));
-            while tokio::time::timeout(CLAIM_TIME / 4, wait()).await.is_err() {}
+        let Some(job) = queue.propose(Command::Next { done: done.take() }).await? else {
+            queue.wait_until(|queue| !queue.ready.is_empty()).await?;
             continue;
         };
         println!("worker {number}: {}, attempt {}", job.task, job.attempts);
@@ -119,7 +118,7 @@ async fn work(number: u32, log: &Client, dies: bool) -> Result<(), Failure> {
 async fn main() -> Result<(), Failure> {
     let logs = Logs::open().await?;
     let [one, two, three] = &logs.clients;
-    let queue = Replicated::open(one, "jobs", Queue::default()).await?;
+    let queue = Replicated::open(one, "jobs", Timed(Queue::default())).await?;
     let (done, dead) = queue.read(|queue| (queue.done, queue.dead.len())).await?;
     for task in (1..=11).map(|it| format!("resize picture {it}")).chain(["divide by zero".into()]) {
         queue.propose(Command::Add(task)).await?;

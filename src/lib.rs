@@ -53,6 +53,10 @@ struct StateMachines;
 struct ChangingServices;
 
 #[cfg(doctest)]
+#[doc = include_str!("../docs/databases.md")]
+struct Databases;
+
+#[cfg(doctest)]
 #[doc = include_str!("../docs/replicas.md")]
 struct Replicas;
 

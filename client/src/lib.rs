@@ -149,6 +149,7 @@ pub use read::Splitter;
 pub use read::{Entries, EntriesOptions, Entry, Follow, ReadOptions};
 pub use service::{
     Digest, Effect, ProposeError, Replicated, Service, ServiceError, ServiceOptions, Snapshot,
+    Timed, TimedService,
 };
 pub use state_machine::{
     ApplyError, DecideError, Replica, ReplicaError, ReplicaOptions, SnapshotError, StateMachine,

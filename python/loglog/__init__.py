@@ -14,15 +14,17 @@ from ._errors import Conflict, Damaged, Error, Forbidden, Overtaken, Trimmed, Un
 from ._native import Appended, Entry
 from ._native import __version__ as __version__
 from ._replica import StateMachine
+from ._runs import Context
 from ._states import Service, restore_state
+from ._store import Store, View
 from ._sync import (
     Cursor, Entries, Lease, Log, MemoryLog, Node, Pipeline, Replica, Replicated, Ticket, Writer,
     connect,
 )
 
 __all__ = [
-    "Appended", "Conflict", "Cursor", "Damaged", "Entries", "Entry", "Error", "Forbidden", "Lease",
-    "Log", "MemoryLog", "Node", "Overtaken", "Pipeline", "Replica", "Replicated", "Service",
-    "StateMachine", "Ticket", "Trimmed", "Unavailable", "Writer", "aio", "connect", "pack",
-    "restore_state",
+    "Appended", "Conflict", "Context", "Cursor", "Damaged", "Entries", "Entry", "Error",
+    "Forbidden", "Lease", "Log", "MemoryLog", "Node", "Overtaken", "Pipeline", "Replica",
+    "Replicated", "Service", "StateMachine", "Store", "Ticket", "Trimmed", "Unavailable", "View",
+    "Writer", "aio", "connect", "pack", "restore_state",
 ]

@@ -127,16 +127,16 @@ class Registry:
         self._named: dict[str, type] = {}
         self._modules = list(dict.fromkeys(it.__module__ for it in roots))
         for root in roots:
-            self._add(root)
+            self.add(root)
             for hint in hints_of(root).values():
-                self._add(hint)
+                self.add(hint)
 
     def find(self, name: str) -> type | None:
         """It knows those that annotations name, their subclasses, and those of the same module."""
         if name not in self._named:
             for kind in self._others():
                 if kind.__name__ == name:
-                    self._add(kind)
+                    self.add(kind)
                     break
         return self._named.get(name)
 
@@ -149,15 +149,15 @@ class Registry:
             pending += subclasses
             yield from filter(_is_users, subclasses)
 
-    def _add(self, hint: Any) -> None:
+    def add(self, hint: Any) -> None:
         if _is_users(hint) and hint.__name__ not in self._named:
             self._named[hint.__name__] = hint
             fields = fields_of(hint).values() if is_record(hint) else ()
             for inner in [it.hint for it in fields] or hints_of(hint).values():
-                self._add(inner)
+                self.add(inner)
         for inner in (*typing.get_args(hint), typing.get_origin(hint)):
             if inner is not None and inner is not hint:
-                self._add(inner)
+                self.add(inner)
 
 
 def _is_users(kind: Any) -> bool:

@@ -46,7 +46,8 @@ class Commands:
                 raise TypeError(f"`commands` lists dataclasses or models, and {kind!r} is none")
             if self._classes.setdefault(kind.__name__, kind) is not kind:
                 raise TypeError(f"`commands` has two classes with the name {kind.__name__}")
-        self.registry = Registry(service, *self._classes.values())
+        self.classes = tuple(self._classes.values())
+        self.registry = Registry(service, *self.classes)
 
     def encode(self, command: Any) -> bytes:
         """A command that cannot be read again would stop every replica, so it is refused here."""

@@ -11,6 +11,7 @@ from ._classes import attributes_of
 from ._digests import digest
 from ._errors import Error
 from ._replica import Steps
+from ._runs import Context, Runs
 from ._states import Copy, States
 
 
@@ -35,6 +36,25 @@ class StateLock:
         return threading.get_ident() in self._holders
 
 
+def follow(feed: _native.Feed, owner: Any) -> Steps[None]:
+    """`owner` has `apply_all`, and a method for each other step."""
+    try:
+        while True:
+            step = yield feed.next()
+            if isinstance(step, list):
+                owner.apply_all(feed, step)
+            else:
+                getattr(owner, step[0])(feed, *step[1:])
+            # A snapshot's bytes must not stay while the next step is awaited.
+            del step
+            yield None
+    except Error:
+        # Every call of a handle raises it.
+        pass
+    finally:
+        feed.close()
+
+
 class Follower:
     """It knows no handle, so that the last one ends it."""
 
@@ -45,65 +65,56 @@ class Follower:
             raise TypeError(f"{kind} needs a method `apply` without `async`")
         self.commands = self.states.commands
         self.lock = StateLock(self.states.first)
-        self.cause: BaseException | None = None
+        self.runs = Runs(self.states.first, self.commands)
+        self.version = self.states.version
         # What gets the commands: the state that callers see, or a draft.
         self._copy = Copy(self.states.first, {})
         # In a strict log: a second replica, which comes from a snapshot after each command.
         self._twin: Copy | None = None
 
-    def first_snapshot(self) -> bytes:
-        """No replica goes on with the first state itself, so it only has to be readable."""
+    def prepare(self) -> tuple[object, bytes]:
+        """Returns what the service needs, and its first snapshot, which only has to be readable."""
         data = self.states.snapshot(self.states.first)
         self.states.restore(data)
-        return data
+        return self.runs.is_timed, data
 
     def follow(self, feed: _native.Feed) -> Steps[None]:
-        try:
-            while True:
-                step = yield feed.next()
-                if isinstance(step, list):
-                    self._apply_all(feed, step)
-                else:
-                    getattr(self, f"_{step[0]}")(feed, *step[1:])
-                # A snapshot's bytes must not stay while the next step is awaited.
-                del step
-                yield None
-        except Error:
-            # Every call of a handle raises it.
-            pass
-        finally:
-            feed.close()
+        return follow(feed, self)
 
-    def _restore(self, feed: _native.Feed, at: int, data: bytes) -> None:
+    def end(self) -> None:
+        """A state in memory has nothing to close."""
+
+    def restore(self, feed: _native.Feed, at: int, data: bytes) -> None:
         try:
             self._copy = self.states.restore(data)
             self._twin = self.states.restore(data) if feed.is_strict() else None
+            self.runs.tell_timer(feed, self._copy.state)
         except Exception as error:  # noqa: BLE001 (every caller gets it)
-            self.cause = error
+            self.runs.cause = error
             feed.fail_to_restore(at, repr(error))
         else:
             if self._copy.has_unknown_field:
                 feed.note_unknown_field(at)
 
-    def _migrate(self, feed: _native.Feed, version: int, old: bytes) -> None:
+    def migrate(self, feed: _native.Feed, version: int, old: bytes) -> None:
         try:
             copy = self.states.migrate(version, old)
             data = self.states.snapshot(copy.state)
             self.states.read_back(copy, data)
         except Exception as error:  # noqa: BLE001 (the opener gets it)
-            self.cause = error
+            self.runs.cause = error
             feed.migrate(repr(error))
         else:
             feed.migrate(data)
 
-    def _reveal(self, _: _native.Feed) -> None:
+    def reveal(self, _: _native.Feed) -> None:
         with self.lock:
             self.lock.state = self._copy.state
 
-    def _digest(self, feed: _native.Feed) -> None:
+    def digest(self, feed: _native.Feed) -> None:
         feed.compare(self.states.digest(self._copy))
 
-    def _snapshot(self, feed: _native.Feed) -> None:
+    def snapshot(self, feed: _native.Feed) -> None:
         copy = self._copy
         outcome: bytes | str
         try:
@@ -111,46 +122,28 @@ class Follower:
             again = self.states.read_back(copy, data)
             if self.states.has_files(again):
                 self._copy = again
-                self._reveal(feed)
+                self.reveal(feed)
         except Exception as error:  # noqa: BLE001 (it becomes the replica's trouble)
             outcome = repr(error)
         feed.save(self.states.digest(copy), outcome)
 
-    def _apply_all(self, feed: _native.Feed, commands: list[_native.Command]) -> None:
+    def apply_all(self, feed: _native.Feed, commands: list[_native.Command]) -> None:
         with self.lock:
-            for command in commands:
-                at, fail = command.at, feed.fail_to_decode
-                try:
-                    decoded, has_unknown_field = self._decode(command)
-                    if has_unknown_field:
-                        feed.note_unknown_field(at)
-                    fail = feed.fail_to_apply
-                    output = self._copy.state.apply(decoded)
-                    if (of_output := digest(output)) is not None:
-                        feed.note_output(at, of_output)
-                    if self._twin is not None:
-                        self._try_on_twin(self._twin, command, of_output)
-                    command.answer(output)
-                except BaseException as error:
-                    # Under the lock, since the state may have half of the command.
-                    self.cause = error
-                    fail(at, command.number, repr(error))
-                    if isinstance(error, Exception):
-                        return
-                    raise
-
-    def _decode(self, command: _native.Command) -> tuple[Any, bool]:
-        return self.commands.decode(command.decode(), command.is_of_older_release)
+            check = None if self._twin is None else self._try_on_twin
+            self.runs.apply_all(feed, self._copy.state, commands, check)
 
     def _try_on_twin(
-        self, twin: Copy, command: _native.Command, of_output: _native.Digest | None
+        self, command: _native.Command | None, context: Context | None, output: Any
     ) -> None:
-        """The state has applied the command already."""
-        states = self.states
+        """The state has been woken already, and has applied the command if there is one."""
+        states, runs, twin, own = self.states, self.runs, self._twin, None
+        assert twin is not None
         for value in attributes_of(twin.state).values():
             _shuffle(value)
-        output = twin.state.apply(self._decode(command)[0])
-        if (digest(output), states.digest(twin)) != (of_output, states.digest(self._copy)):
+        runs.wake_if_due(twin.state, context)
+        if command is not None:
+            own = runs.apply(twin.state, runs.decode(command)[0], context)
+        if (digest(own), states.digest(twin)) != (digest(output), states.digest(self._copy)):
             raise AssertionError(
                 "two replicas differ after it. Either apply uses a clock, a random number or the "
                 "order of a set, or the snapshot leaves out an attribute"

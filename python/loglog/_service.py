@@ -5,16 +5,20 @@ As in `_replica.py`, each operation is a generator of the native calls that it w
 
 from __future__ import annotations
 
+import os
+import threading
 import time
 import warnings
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, Generic, NamedTuple, Protocol, TypeVar, Union
 
 from . import _native
 from ._errors import Error
 from ._follower import Follower
-from ._replica import Steps
+from ._replica import Steps, run
+from ._runs import Context
+from ._store import StoreFollower
 
 _Command_contra = TypeVar("_Command_contra", contravariant=True)
 _Output_co = TypeVar("_Output_co", covariant=True)
@@ -26,7 +30,14 @@ class Applies(Protocol[_Command_contra, _Output_co]):
     def apply(self, command: _Command_contra, /) -> _Output_co: ...
 
 
-ServiceState = TypeVar("ServiceState", bound=Applies[Any, Any], covariant=True)  # noqa: PLC0105
+class AppliesInContext(Protocol[_Command_contra, _Output_co]):
+    """The same for a timed service."""
+
+    def apply(self, command: _Command_contra, context: Context, /) -> _Output_co: ...
+
+
+_AnyService = Union[Applies[Any, Any], AppliesInContext[Any, Any]]  # noqa: UP007 (Python 3.9)
+ServiceState = TypeVar("ServiceState", bound=_AnyService, covariant=True)  # noqa: PLC0105
 _T = TypeVar("_T")
 
 
@@ -38,11 +49,19 @@ class Options(NamedTuple):
     read_only: bool
 
 
+def start_thread(steps: Steps[None], name: str) -> threading.Thread:
+    thread = threading.Thread(target=run, args=[steps], name=f"loglog {name}", daemon=True)
+    thread.start()
+    return thread
+
+
 class ReplicatedBase(Generic[ServiceState]):
     _link: _native.Link
 
-    def __init__(self, new: Callable[[], ServiceState]) -> None:
-        self._follower = Follower(new)
+    def __init__(
+        self, new: Callable[..., ServiceState], folder: str | os.PathLike[str] | None = None
+    ) -> None:
+        self._follower = Follower(new) if folder is None else StoreFollower(new, folder)
 
     @property
     def trouble(self) -> str | None:
@@ -91,34 +110,44 @@ class ReplicatedBase(Generic[ServiceState]):
         try:
             self._link.check()
         except Error as error:
-            raise error from self._follower.cause
+            raise error from self._follower.runs.cause
 
     def _result(self, call: _native.Call[_T]) -> Steps[_T]:
         try:
             result: _T = yield call
         except Error as error:
-            raise error from self._follower.cause
+            raise error from self._follower.runs.cause
         return result
 
     def _open(
         self, log: _native.Log, name: str, options: Options, start: Callable[[Steps[None]], object]
     ) -> Steps[None]:
+        follower = self._follower
         if options.snapshot_every < 1:
             raise ValueError("`snapshot_every` needs at least 1 byte")
-        version, first = self._follower.states.version, self._follower.first_snapshot()
-        self._link, feed = yield log.replicated(name, version, first, options)
         try:
-            start(self._follower.follow(feed))
+            needs, first = follower.prepare()
+            self._link, feed = yield log.replicated(name, (follower.version, needs), first, options)
+        except BaseException:
+            follower.end()
+            raise
+        try:
+            start(follower.follow(feed))
             yield from self._result(self._link.ready())
         except BaseException:
             # A traceback keeps this object alive.
             self._link.release()
             raise
 
-    def _propose(self, command: Any) -> Steps[Any]:
+    def _is_on_disk(self) -> bool:
+        return isinstance(self._follower, StoreFollower)
+
+    def _propose(self, command: Any, request_id: str | None = None) -> Steps[Any]:
         self._check_outside()
+        if request_id is not None and not self._follower.runs.is_timed:
+            raise TypeError("ids need a timed service, with `apply(self, command, context)`")
         encoded = self._follower.commands.encode(command)
-        return (yield from self._result(self._link.propose(encoded)))
+        return (yield from self._result(self._link.propose(encoded, request_id)))
 
     def _read(self, look: Callable[[ServiceState], _T]) -> Steps[_T]:
         yield from self._result(self._link.catch_up())

@@ -32,6 +32,9 @@ class Service(Protocol):
 
     Without `snapshot` and `restore`, a snapshot has all attributes. The class may have a number
     `service_version`, and `migrate(self, version, data)` to read an earlier version's snapshot.
+
+    A service is timed if its `apply` needs a `Context` as a second argument. It may then have
+    `wake_at(self)`, which returns the time of its first timer or `None`, and `wake(self, context)`.
     """
 
     def apply(self, command: Any, /) -> Any:
@@ -51,6 +54,13 @@ def restore_state(new: Callable[[], _State], data: bytes) -> _State:
     """Reads a snapshot into the state that `new` makes. It is for `migrate`."""
     state: _State = States(new).restore(data).state
     return state
+
+
+def version_of(kind: type) -> int:
+    version = getattr(kind, "service_version", 0)
+    if type(version) is not int or not 0 <= version < 2**32:
+        raise TypeError(f"`service_version` is a whole number from 0 on, not {version!r}")
+    return version
 
 
 def _has_method(state: object, name: str) -> bool:
@@ -86,9 +96,7 @@ class States(Generic[_State_co]):
         self._writes_itself = _has_method(self.first, "snapshot")
         if self._writes_itself != _has_method(self.first, "restore"):
             raise TypeError(f"{kind.__name__} needs both `snapshot` and `restore`, or neither")
-        self.version: int = getattr(kind, "service_version", 0)
-        if type(self.version) is not int or not 0 <= self.version < 2**32:
-            raise TypeError(f"`service_version` is a whole number from 0 on, not {self.version!r}")
+        self.version = version_of(kind)
         self.commands = Commands(kind)
         self._hints = dict.fromkeys(attributes_of(self.first), Any) | hints_of(kind)
 

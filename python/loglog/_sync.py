@@ -15,7 +15,9 @@ from ._common import (
 )
 from ._native import Appended, Entry
 from ._replica import ReplicaBase, State, Steps, run
-from ._service import Applies, Options, ReplicatedBase, ServiceState
+from ._service import (
+    Applies, AppliesInContext, Options, ReplicatedBase, ServiceState, start_thread,
+)
 
 _Log = TypeVar("_Log", bound="Log")
 _T = TypeVar("_T")
@@ -99,9 +101,9 @@ class Log(LogBase):
         return self._log.trim(before).wait()
 
     def replicated(
-        self, name: str, new: Callable[[], ServiceState], *, trim: bool = False,
+        self, name: str, new: Callable[..., ServiceState], *, trim: bool = False,
         snapshot_every: int = 16 << 20, timeout: float | None = 30, must_exist: bool = False,
-        read_only: bool = False,
+        read_only: bool = False, folder: Path | None = None,
     ) -> Replicated[ServiceState]:
         """Opens the service with this name, and returns once its replica here has caught up.
 
@@ -111,11 +113,13 @@ class Log(LogBase):
 
         With `must_exist` it raises `Error` in place of creating the service. With `read_only` the
         replica never writes to the log. While an earlier `service_version` counts, it waits.
+
+        With `folder` the state lies on disk, and `new` is the class of a `Store`.
         """
         def start(steps: Steps[None]) -> None:
-            threading.Thread(target=run, args=[steps], name=f"loglog {name}", daemon=True).start()
+            service._thread = start_thread(steps, name)
 
-        service = Replicated(new)
+        service = Replicated(new, folder)
         options = Options(trim, snapshot_every, timeout, must_exist, read_only)
         run(service._open(self._log, name, options, start))
         self._replicas.add(service)
@@ -249,6 +253,8 @@ class Lease(LeaseBase):
 class Replicated(ReplicatedBase[ServiceState]):
     """A replica of a service, which a thread of its own keeps up to date. Threads may share it."""
 
+    _thread: threading.Thread
+
     def __enter__(self) -> Replicated[ServiceState]:
         return self
 
@@ -258,14 +264,31 @@ class Replicated(ReplicatedBase[ServiceState]):
     def close(self) -> None:
         """Stops this replica, after a last snapshot. The service stays in the log."""
         run(self._close())
+        # A store is closed by its thread, which needs the lock.
+        if self._is_on_disk() and not self._follower.lock.is_held_here():
+            self._thread.join()
 
-    def propose(self: Replicated[Applies[_Command, _T]], command: _Command) -> _T:
+    def propose(
+        self: Replicated[Applies[_Command, _T] | AppliesInContext[_Command, _T]], command: _Command
+    ) -> _T:
         """Appends a command, and returns what `apply` has made of it here.
 
         An `Error` tells by `may_have_happened` and `has_happened` whether the command takes effect.
         If the call is interrupted or cancelled, it does so once or never.
         """
         output: _T = run(self._propose(command))
+        return output
+
+    def propose_once(
+        self: Replicated[AppliesInContext[_Command, _T]], request_id: str, command: _Command
+    ) -> _T:
+        """As `propose`, but of all proposals with this id only the first takes effect.
+
+        The others get its output, in any program, for ten minutes. The service must be timed.
+        """
+        if not isinstance(request_id, str):
+            raise TypeError(f"a request's id is a str, and not a {type(request_id).__name__}")
+        output: _T = run(self._propose(command, request_id))
         return output
 
     def read(self, look: Callable[[ServiceState], _T]) -> _T:

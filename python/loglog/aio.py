@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine, Generator, Iterable
-from contextlib import AbstractAsyncContextManager
+from contextlib import AbstractAsyncContextManager, suppress
 from datetime import datetime
 from typing import Any, Generic, TypeVar
 
@@ -15,7 +15,9 @@ from ._common import (
 )
 from ._native import Appended, Entry
 from ._replica import ReplicaBase, State, Steps, run_async
-from ._service import Applies, Options, ReplicatedBase, ServiceState
+from ._service import (
+    Applies, AppliesInContext, Options, ReplicatedBase, ServiceState, start_thread,
+)
 from ._wait import take_turns, wait
 
 _Log = TypeVar("_Log", bound="Log")
@@ -110,9 +112,9 @@ class Log(LogBase):
         return await wait(self._log.trim(before))
 
     def replicated(
-        self, name: str, new: Callable[[], ServiceState], *, trim: bool = False,
+        self, name: str, new: Callable[..., ServiceState], *, trim: bool = False,
         snapshot_every: int = 16 << 20, timeout: float | None = 30, must_exist: bool = False,
-        read_only: bool = False,
+        read_only: bool = False, folder: Path | None = None,
     ) -> Opening[Replicated[ServiceState]]:
         """Opens the service with this name, and returns once its replica here has caught up.
 
@@ -123,10 +125,12 @@ class Log(LogBase):
         With `must_exist` it raises `Error` in place of creating the service. With `read_only` the
         replica never writes to the log. While an earlier `service_version` counts, it waits.
 
+        With `folder` the state lies on disk, and `new` is the class of a `Store`.
+
         Use it with `await` or `async with`.
         """
         async def open_service() -> Replicated[ServiceState]:
-            service = Replicated(new)
+            service = Replicated(new, folder)
             options = Options(trim, snapshot_every, timeout, must_exist, read_only)
             await run_async(service._open(self._log, name, options, service._start))
             self._replicas.add(service)
@@ -284,15 +288,46 @@ class Replicated(ReplicatedBase[ServiceState]):
         self.close()
 
     def _start(self, steps: Steps[None]) -> None:
-        self._task = asyncio.create_task(run_async(steps))
+        if not self._is_on_disk():
+            self._task = asyncio.create_task(run_async(steps))
+            return
+        # A store blocks, so it gets a thread. The task only waits for that.
+        loop, ended = asyncio.get_running_loop(), asyncio.Event()
 
-    async def propose(self: Replicated[Applies[_Command, _T]], command: _Command) -> _T:
+        def then_tell() -> Steps[None]:
+            try:
+                yield from steps
+            finally:
+                with suppress(RuntimeError):
+                    loop.call_soon_threadsafe(ended.set)
+
+        async def wait_for_end() -> None:
+            await ended.wait()
+
+        start_thread(then_tell(), "store")
+        self._task = asyncio.create_task(wait_for_end())
+
+    async def propose(
+        self: Replicated[Applies[_Command, _T] | AppliesInContext[_Command, _T]], command: _Command
+    ) -> _T:
         """Appends a command, and returns what `apply` has made of it here.
 
         An `Error` tells by `may_have_happened` and `has_happened` whether the command takes effect.
         If the call is interrupted or cancelled, it does so once or never.
         """
         output: _T = await run_async(self._propose(command))
+        return output
+
+    async def propose_once(
+        self: Replicated[AppliesInContext[_Command, _T]], request_id: str, command: _Command
+    ) -> _T:
+        """As `propose`, but of all proposals with this id only the first takes effect.
+
+        The others get its output, in any program, for ten minutes. The service must be timed.
+        """
+        if not isinstance(request_id, str):
+            raise TypeError(f"a request's id is a str, and not a {type(request_id).__name__}")
+        output: _T = await run_async(self._propose(command, request_id))
         return output
 
     async def read(self, look: Callable[[ServiceState], _T]) -> _T:

@@ -17,6 +17,7 @@ mod message_pack;
 mod process;
 mod replica;
 mod service;
+mod store;
 mod values;
 
 #[pyo3::pymodule]
@@ -35,6 +36,8 @@ mod _native {
     use crate::replica::Replica;
     #[pymodule_export]
     use crate::service::{Command, Feed, Link, decode, encode};
+    #[pymodule_export]
+    use crate::store::{Comparer, Folder, Saver, Stream};
     #[pymodule_export]
     use crate::values::{Appended, Entry, pack};
 

@@ -14,8 +14,8 @@ use crate::error::Failure;
 use crate::handles::{Cursor, Entries, Exclusive, Lease, Pipeline, Reader, Writer};
 use crate::process::Owned;
 use crate::replica::Replica;
-use crate::service;
 use crate::values::{Appended, payload};
+use crate::{service, store};
 
 #[pyclass(frozen, module = "loglog._native")]
 pub(crate) struct Log {
@@ -123,18 +123,18 @@ impl Log {
     fn replicated(
         &self,
         name: String,
-        version: u32,
+        kind: (u32, store::Needs<'_>),
         first: &Bound<'_, PyAny>,
         options: Options,
     ) -> PyResult<Call> {
-        let first = service::saved(first)?;
+        let (first, kind) = (service::saved(first)?, (kind.0, kind.1.into_kind()?));
         let options = ServiceOptions::default()
             .snapshot_every(Length::new(options.snapshot_every))
             .trim(options.trim)
             .timeout(options.timeout.map(duration).transpose()?)
             .must_exist(options.must_exist)
             .read_only(options.read_only);
-        self.call(|log| service::open(log, name, version, first, options))
+        self.call(|log| service::open(log, name, kind, first, options))
     }
 
     fn ends(&self) -> PyResult<Call> {

@@ -2,8 +2,9 @@
 
 use std::io::Read as _;
 use std::sync::{Arc, Mutex};
+use std::time::{Duration, UNIX_EPOCH};
 
-use loglog::service::untyped::{self, SavedState, Step};
+use loglog::service::untyped::{self, Admission, Kind, SavedState, Step};
 use loglog::{Client, Offset, ServiceError, ServiceOptions};
 use pyo3::IntoPyObjectExt as _;
 use pyo3::prelude::*;
@@ -14,6 +15,7 @@ use crate::digest::Digest;
 use crate::error::Failure;
 use crate::message_pack;
 use crate::process::Owned;
+use crate::store::{Comparer, Saver, Stream};
 use crate::values::payload;
 
 type Output = Py<PyAny>;
@@ -22,12 +24,15 @@ type Output = Py<PyAny>;
 pub(crate) struct Link(Owned<untyped::Link<Output>>);
 
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Feed(Owned<Arc<tokio::sync::Mutex<untyped::Feed<Output>>>>);
+pub(crate) struct Feed(Owned<Arc<tokio::sync::Mutex<Option<untyped::Feed<Output>>>>>);
 
 #[pyclass(frozen, module = "loglog._native")]
 pub(crate) struct Command(Owned<Mutex<untyped::Command<Output>>>);
 
 pub(crate) fn saved(state: &Bound<'_, PyAny>) -> PyResult<SavedState> {
+    if let Ok(stream) = state.cast::<Stream>() {
+        return Ok(stream.get().saved());
+    }
     let mut saved = SavedState::default();
     saved.push(payload(state)?);
     Ok(saved)
@@ -36,12 +41,12 @@ pub(crate) fn saved(state: &Bound<'_, PyAny>) -> PyResult<SavedState> {
 pub(crate) async fn open(
     log: Client,
     name: String,
-    version: u32,
+    kind: (u32, Kind),
     first: SavedState,
     options: ServiceOptions,
 ) -> Result<(Link, Feed), Failure> {
-    let (link, feed) = untyped::Link::open(&log, &name, version, first, options).await?;
-    Ok((Link(Owned::new(link)), Feed(Owned::new(Arc::new(feed.into())))))
+    let (link, feed) = untyped::Link::open(&log, &name, kind, first, options).await?;
+    Ok((Link(Owned::new(link)), Feed(Owned::new(Arc::new(Some(feed).into())))))
 }
 
 /// A plain value as MessagePack.
@@ -73,9 +78,9 @@ impl Link {
         self.call(|link| async move { link.ready().await })
     }
 
-    fn propose(&self, command: &Bound<'_, PyAny>) -> PyResult<Call> {
+    fn propose(&self, command: &Bound<'_, PyAny>, id: Option<String>) -> PyResult<Call> {
         let command = payload(command)?;
-        self.call(|link| async move { link.propose(command).await })
+        self.call(|link| async move { link.propose(command, id).await })
     }
 
     fn catch_up(&self) -> PyResult<Call> {
@@ -140,12 +145,16 @@ impl<'py> IntoPyObject<'py> for NextStep {
     }
 }
 
-fn bytes(py: Python<'_>, mut saved: SavedState) -> PyResult<Bound<'_, PyBytes>> {
-    PyBytes::new_with(py, saved.unread(), |to| Ok(saved.read_exact(to)?))
+/// Those of a store stay in their file.
+fn bytes(py: Python<'_>, mut saved: SavedState) -> PyResult<Bound<'_, PyAny>> {
+    if saved.is_in_file() {
+        return Stream::of(saved).into_bound_py_any(py);
+    }
+    Ok(PyBytes::new_with(py, saved.unread(), |to| Ok(saved.read_exact(to)?))?.into_any())
 }
 
 /// A text says why there are no bytes.
-fn saved_or_why(state: &Bound<'_, PyAny>) -> PyResult<Result<SavedState, String>> {
+pub(crate) fn saved_or_why(state: &Bound<'_, PyAny>) -> PyResult<Result<SavedState, String>> {
     match state.cast::<PyString>() {
         Ok(why) => Ok(Err(why.to_string_lossy().into_owned())),
         Err(_) => saved(state).map(Ok),
@@ -155,7 +164,8 @@ fn saved_or_why(state: &Bound<'_, PyAny>) -> PyResult<Result<SavedState, String>
 impl Feed {
     /// Only between two steps.
     fn with<T>(&self, work: impl FnOnce(&mut untyped::Feed<Output>) -> T) -> PyResult<T> {
-        Ok(work(&mut *self.0.get()?.try_lock().map_err(Failure::new)?))
+        let mut feed = self.0.get()?.try_lock().map_err(Failure::new)?;
+        Ok(work(feed.as_mut().ok_or_else(|| Failure::from(ServiceError::Closed))?))
     }
 }
 
@@ -163,7 +173,54 @@ impl Feed {
 impl Feed {
     fn next(&self) -> PyResult<Call> {
         let feed = Arc::clone(self.0.get()?);
-        Ok(Call::new(async move { Ok(NextStep(feed.lock().await.next().await?)) }))
+        Ok(Call::new(async move {
+            Ok(NextStep(feed.lock().await.as_mut().ok_or(ServiceError::Closed)?.next().await?))
+        }))
+    }
+
+    /// The command's time in seconds, and the first output if it is a repeat.
+    fn admit<'py>(
+        &self,
+        py: Python<'py>,
+        command: &Command,
+    ) -> PyResult<(f64, Option<Bound<'py, PyBytes>>)> {
+        let command = lock(command.0.get()?);
+        let Admission { context, first_output } = self.with(|feed| feed.admit(&command))?;
+        let time = context.time.duration_since(UNIX_EPOCH).unwrap_or_default();
+        Ok((time.as_secs_f64(), first_output.map(|it| PyBytes::new(py, &it))))
+    }
+
+    fn remember(&self, command: &Command, output: &[u8]) -> PyResult<()> {
+        let command = lock(command.0.get()?);
+        self.with(|feed| feed.remember(&command, output))
+    }
+
+    /// A time that no clock reaches is no timer.
+    fn set_timer(&self, seconds: Option<f64>) -> PyResult<()> {
+        let since = seconds.and_then(|it| Duration::try_from_secs_f64(it.max(0.0)).ok());
+        self.with(|feed| feed.set_timer(since.and_then(|it| UNIX_EPOCH.checked_add(it))))
+    }
+
+    fn take_rows<'py>(
+        &self,
+        py: Python<'py>,
+        copied: Vec<u64>,
+    ) -> PyResult<Vec<(u64, Option<Bound<'py, PyBytes>>)>> {
+        let rows = self.with(|feed| feed.take_rows(&copied))?.into_iter();
+        Ok(rows.map(|(key, row)| (key, row.map(|it| PyBytes::new(py, &it)))).collect())
+    }
+
+    fn compare_later(&self) -> PyResult<Comparer> {
+        self.with(|feed| Comparer(Owned::new(Some(feed.compare_later()).into())))
+    }
+
+    fn save_later(&self) -> PyResult<(Comparer, Saver)> {
+        let (comparer, saver) = self.with(untyped::Feed::save_later)?;
+        Ok((Comparer(Owned::new(Some(comparer).into())), Saver(Owned::new(Some(saver).into()))))
+    }
+
+    fn fail_to_store(&self, why: String) -> PyResult<()> {
+        self.with(|feed| feed.stop(ServiceError::Store { why }))
     }
 
     fn is_strict(&self) -> PyResult<bool> {
@@ -206,7 +263,7 @@ impl Feed {
 
     fn close(&self) {
         // It fails in a child, and while a step is awaited. Then dropping the feed does the same.
-        drop(self.with(|feed| feed.stop(ServiceError::Closed)));
+        drop(self.0.get().map(|feed| feed.try_lock().map(|mut feed| *feed = None)));
     }
 }
 
@@ -225,6 +282,21 @@ impl Command {
     #[getter]
     fn is_of_older_release(&self) -> PyResult<bool> {
         Ok(lock(self.0.get()?).is_of_older_release)
+    }
+
+    #[getter]
+    fn is_wake_up(&self) -> PyResult<bool> {
+        Ok(lock(self.0.get()?).is_wake_up)
+    }
+
+    #[getter]
+    fn has_id(&self) -> PyResult<bool> {
+        Ok(lock(self.0.get()?).has_id())
+    }
+
+    fn answer_without_output(&self) -> PyResult<()> {
+        lock(self.0.get()?).answer_without_output();
+        Ok(())
     }
 
     fn decode<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyAny>> {

@@ -24,6 +24,11 @@ fn replicated_services_work() {
 }
 
 #[test]
+fn timed_services_and_those_on_disk_work() {
+    run("tests/test_stores.py");
+}
+
+#[test]
 fn services_keep_and_compare_their_values() {
     run("tests/test_values.py");
 }

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{READ_BYTES_MAX, READ_WAIT_MS_MAX, WRITER_SEQUENCES_MAX};
 use loglog_proto::manage::{Change, Manage, Managed, NameChange};
+use loglog_proto::marks::millis;
 use loglog_proto::request::{Read, Request, RequestBody};
 use loglog_proto::response::{Data, Response, ResponseBody, Status, Welcome, WireLimits};
 use loglog_proto::versions::{LEVELS, PROTOCOL};
@@ -51,6 +52,8 @@ struct Inner {
     /// Number of entries whose bytes are in `raw`.
     encoded: usize,
     is_paused: bool,
+    /// On the clock that tests can pause, and in milliseconds since 1970.
+    began: (Instant, u64),
 }
 
 impl MemoryNode {
@@ -70,6 +73,7 @@ impl MemoryNode {
             raw: RawLog::new(Offset::ZERO, term),
             encoded: 0,
             is_paused: false,
+            began: (Instant::now(), clock),
         };
         let cluster = std::iter::repeat_with(|| ClusterId::new(rand::random())).flatten().next();
         let log = MemoryState {
@@ -192,9 +196,14 @@ impl MemoryState {
                 Manage { what: Change::Name(change), dry_run } => {
                     return self.change_name(&change, dry_run, (to.clone(), id));
                 }
-                Manage {
-                    what: Change::List | Change::Since { .. } | Change::Segment(_), ..
-                } => ResponseBody::Managed(Box::default()),
+                Manage { what: Change::List, .. } => {
+                    let (began, began_ms) = self.lock().began;
+                    let clock_ms = Some(began_ms + millis(began.elapsed()));
+                    ResponseBody::Managed(Box::new(Managed { clock_ms, ..Managed::default() }))
+                }
+                Manage { what: Change::Since { .. } | Change::Segment(_), .. } => {
+                    ResponseBody::Managed(Box::default())
+                }
                 _ => refused(Code::Forbidden, "a log in memory has no members to manage"),
             },
             _ => refused(Code::BadRequest, "a log in memory does not do that"),
@@ -298,7 +307,7 @@ impl MemoryState {
     /// Commits, unless the node is paused. Then sends the answers that are due, and wakes readers.
     fn settle(&self) {
         let mut inner = self.lock();
-        let Inner { model, names, raw, encoded, is_paused } = &mut *inner;
+        let Inner { model, names, raw, encoded, is_paused, .. } = &mut *inner;
         if !*is_paused {
             model.commit(usize::MAX / 2);
         }

@@ -4,13 +4,18 @@
 //! `HashSet`, so the order of a collection never counts. The hashes are a format, since programs of
 //! different releases compare them.
 
-use std::fmt;
+use std::{fmt, io};
 
 use loglog_proto::crc32c;
 use serde::ser::{self, Serializer};
 use serde::{Deserialize, Serialize};
+use tokio_util::sync::CancellationToken;
+
+use super::saved::check_open;
 
 const BUCKETS: usize = 32;
+/// Bytes are hashed in blocks of this size, so that the sizes of writes do not count.
+const BLOCK_BYTES: usize = 64 << 10;
 
 /// What a value comes to. Equal values have equal digests, whatever the order of their maps and
 /// sequences. All NaNs are equal, and so are 0.0 and −0.0.
@@ -48,6 +53,46 @@ impl Digest {
     pub(super) fn extend(&mut self, next: &Self) {
         self.value = pair(self.value, next.value);
         self.shape.0.iter_mut().zip(next.shape.0).for_each(|(own, next)| *own |= next);
+    }
+}
+
+/// Makes the digest of the bytes that are written to it.
+#[derive(Debug)]
+pub struct ByteDigester {
+    language: &'static str,
+    hash: u64,
+    block: Vec<u8>,
+    is_closed: CancellationToken,
+}
+
+impl ByteDigester {
+    /// Writes fail once `is_closed` is cancelled.
+    pub(super) const fn new(language: &'static str, is_closed: CancellationToken) -> Self {
+        Self { language, hash: Digester::NIL, block: Vec::new(), is_closed }
+    }
+
+    /// For the bytes so far.
+    #[must_use]
+    pub fn finish(&self) -> Digest {
+        let digester = Digester::new(&format!("{}, on disk", self.language));
+        digester.finish(pair(self.hash, Digester::bytes(&self.block)))
+    }
+}
+
+impl io::Write for ByteDigester {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let count = bytes.len().min(BLOCK_BYTES - self.block.len());
+        self.block.extend_from_slice(&bytes[..count]);
+        if self.block.len() == BLOCK_BYTES {
+            self.hash = pair(self.hash, Digester::bytes(&self.block));
+            self.block.clear();
+            check_open(&self.is_closed)?;
+        }
+        Ok(count)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 

@@ -1,11 +1,13 @@
 //! Errors of replicated services. Each says what to do.
 
 use std::fmt;
+use std::path::Path;
 use std::time::Duration;
 
 use loglog_proto::Offset;
 
 use super::format::{COMMAND_BYTES_MAX, SERVICE_NAME_BYTES_MAX};
+use super::memo::{OUTPUT_BYTES_MAX, REQUEST_ID_BYTES_MAX};
 use crate::append_error::AppendError;
 use crate::error::Error;
 
@@ -176,16 +178,51 @@ pub enum ServiceError {
     /// The replica was closed, or the runtime in which it was opened has ended.
     #[error("this replica was closed, or its runtime has ended: open the service again")]
     Closed,
+    /// The replica's own store or folder has failed. The log and the other replicas are well.
+    #[error("this replica's store has failed: {why}")]
+    Store {
+        /// The error, or the panic's message.
+        why: String,
+    },
+    /// A timed service has proposed nothing, since it has not learnt the time yet.
+    #[error(
+        "no leader has told the time: see in `loglog status` whether the members' clocks differ"
+    )]
+    NoTime,
+    /// A request's id is empty or too long.
+    #[error("the id of a request has 1 to {REQUEST_ID_BYTES_MAX} bytes, not {length}")]
+    RequestId {
+        /// The id's length, in bytes.
+        length: usize,
+    },
+    /// The request has taken effect before, and its output cannot be given again.
+    #[error(
+        "a request with this id has taken effect, but its output was not kept: read the state. An \
+         output is kept if it has at most {OUTPUT_BYTES_MAX} bytes, and can be read again"
+    )]
+    OutputNotKept,
 }
 
 impl ServiceError {
+    /// For a store with which the replica cannot go on, and which it must not replace unasked.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unusable_store(folder: &Path, why: &str) -> Self {
+        let why = format!(
+            "{why}. If the log has the service that you want, move {} away, and the replica loads \
+             its state from there",
+            folder.display()
+        );
+        Self::Store { why }
+    }
+
     /// Whether the same call on the same replica may succeed later.
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
         match self {
             Self::Log(error) => error.is_retryable(),
             Self::Append(error) => error.is_retryable(),
-            Self::TimedOut { .. } => true,
+            Self::TimedOut { .. } | Self::NoTime => true,
             _ => false,
         }
     }

@@ -8,10 +8,12 @@ use loglog_proto::Offset;
 use super::Service;
 use super::digest::Digest;
 use super::error::ServiceError;
-use super::feed::Feed;
+use super::feed::{Admission, Feed};
 use super::saved::SavedState;
 use super::steps::{Command, Step};
+use super::timed::Context;
 use super::values::{self, caught, encode_state, read_back, state_digest};
+use crate::state_machine::ApplyError;
 
 /// After a step with so many commands, the runtime's other tasks get a turn.
 const LONG_STEP: usize = 64;
@@ -26,7 +28,7 @@ pub(super) struct Follower<S: Service> {
     twin: Option<S>,
 }
 
-fn write<S>(state: &RwLock<S>) -> RwLockWriteGuard<'_, S> {
+pub(super) fn write<S>(state: &RwLock<S>) -> RwLockWriteGuard<'_, S> {
     state.write().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -46,7 +48,12 @@ impl<S: Service> Follower<S> {
     async fn carry_out(&mut self, step: Step<S::Output>) -> Option<()> {
         match step {
             Step::Apply(mut commands) => {
-                self.apply_all(&mut commands);
+                apply_all(
+                    &mut self.feed,
+                    &mut *write(&self.state),
+                    self.twin.as_mut(),
+                    &mut commands,
+                );
                 if commands.len() >= LONG_STEP {
                     tokio::task::yield_now().await;
                 }
@@ -83,6 +90,7 @@ impl<S: Service> Follower<S> {
         let for_twin = self.feed.is_strict().then(|| saved.clone());
         match machine::blocking(move || values::restore(saved)).await? {
             Ok((draft, has_unknown_field)) => {
+                self.feed.set_timer(values::first_timer(&draft));
                 self.state = Arc::new(RwLock::new(draft));
                 self.twin = for_twin.and_then(|it| read_back(&it, None).ok());
                 if has_unknown_field {
@@ -109,49 +117,77 @@ impl<S: Service> Follower<S> {
         };
         machine::blocking(move || saver.finish(saved.and_then(adopt))).await
     }
+}
 
-    fn apply_all(&mut self, commands: &mut [Command<S::Output>]) {
-        let Self { feed, state, twin, .. } = self;
-        let mut state = write(state);
-        for command in commands {
-            match apply(feed, &mut *state, twin.as_mut(), command) {
-                Ok(output) => command.answer(output),
-                // Under the lock, since the state may have half of the command.
-                Err(why) => return feed.stop_at(command.number, why),
-            }
-        }
+/// `None` if a command has stopped the replica. Call it under the state's lock, since the state may
+/// then have half of that command.
+pub(super) fn apply_all<S: Service>(
+    feed: &mut Feed<S::Output>,
+    state: &mut S,
+    mut twin: Option<&mut S>,
+    commands: &mut [Command<S::Output>],
+) -> Option<()> {
+    for command in commands {
+        let applied = apply(feed, state, twin.as_deref_mut(), command);
+        applied.map_err(|why| feed.stop_at(command.number, why)).ok()?;
     }
+    feed.set_timer(values::first_timer(state));
+    Some(())
 }
 
 fn apply<S: Service>(
     feed: &mut Feed<S::Output>,
     state: &mut S,
     twin: Option<&mut S>,
-    Command { at, bytes, is_own, .. }: &Command<S::Output>,
-) -> Result<S::Output, ServiceError> {
-    let (at, failed) = (*at, |why| ServiceError::Apply { at: *at, why });
+    command: &mut Command<S::Output>,
+) -> Result<(), ServiceError> {
+    let (Admission { context, first_output }, at) = (feed.admit(command), command.at);
+    let failed = |why| ServiceError::Apply { at, why };
+    let in_wake = |why| failed(format!("`wake` has failed before it, which no skip mends: {why}"));
+    caught(|| state.wake_if_due(&context)).map_err(in_wake)?;
+    if command.is_wake_up || first_output.is_some() {
+        twin.map_or(Ok(()), |twin| try_on_twin(twin, state, &context, None)).map_err(failed)?;
+        match first_output.and_then(|bytes| S::decode_kept_output(&bytes)) {
+            Some(output) => command.answer(output),
+            None => command.answer_without_output(),
+        }
+        return Ok(());
+    }
+    let bytes = &command.bytes[..];
     let decoded = caught(|| rmp_serde::from_slice(bytes));
     let decoded = decoded.map_err(|why| ServiceError::Decode { at, why })?;
-    if !is_own && values::has_unknown_field::<S>(&decoded, bytes) {
+    if !command.is_own && values::has_unknown_field::<S>(&decoded, bytes) {
         feed.note_unknown_field(at);
     }
-    let applying = || state.apply(decoded).map(|output| (S::output_digest(&output), output));
-    let (digest, output) = caught(applying).map_err(failed)?;
+    let applying = || {
+        let output = state.apply_in_context(decoded, &context)?;
+        let kept = command.has_id().then(|| S::encode_kept_output(&output)).flatten();
+        Ok::<_, ApplyError>((S::output_digest(&output), kept, output))
+    };
+    let (digest, kept, output) = caught(applying).map_err(failed)?;
     digest.iter().for_each(|digest| feed.note_output(at, digest));
-    twin.map_or(Ok(()), |twin| try_on_twin(twin, state, bytes, digest)).map_err(failed)?;
-    Ok(output)
+    feed.remember(command, &kept.unwrap_or_default());
+    let on_twin = |twin| try_on_twin(twin, state, &context, Some((bytes, digest)));
+    twin.map_or(Ok(()), on_twin).map_err(failed)?;
+    command.answer(output);
+    Ok(())
 }
 
-/// `state` has applied the command already, with an output of this `digest`.
+/// `state` has been woken already, and has applied the `command`, with an output of that digest.
 fn try_on_twin<S: Service>(
     twin: &mut S,
     state: &S,
-    command: &[u8],
-    digest: Option<Digest>,
+    context: &Context,
+    command: Option<(&[u8], Option<Digest>)>,
 ) -> Result<(), String> {
-    let output = caught(|| twin.apply(rmp_serde::from_slice(command)?));
+    let has_equal_output = caught(|| {
+        twin.wake_if_due(context)?;
+        let Some((bytes, digest)) = command else { return Ok::<_, ApplyError>(true) };
+        let output = twin.apply_in_context(rmp_serde::from_slice(bytes)?, context)?;
+        Ok(S::output_digest(&output) == digest)
+    });
     let expected = state_digest(state);
-    if !output.is_ok_and(|it| S::output_digest(&it) == digest) || state_digest(twin) != expected {
+    if has_equal_output != Ok(true) || state_digest(twin) != expected {
         let why = "two replicas differ after it. Either apply uses a clock, a random number or the \
             order of a hash table, or the snapshot leaves out a field";
         return Err(why.to_owned());

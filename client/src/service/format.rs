@@ -1,5 +1,7 @@
 //! The entries of a replicated service. Source: docs/reference/format.md#replicated-services.
 
+use std::collections::BTreeMap;
+
 use bytes::{Buf as _, BufMut as _, Bytes};
 use loglog_proto::Offset;
 use loglog_proto::limits::NAME_BYTES_MAX;
@@ -8,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::digest::Digest;
 use super::error::ServiceError;
+use super::memo::REQUEST_ID_BYTES_MAX;
 use crate::checkpoint::{HISTORY, Named, PIECE, Piece};
 use crate::pack::{Events, Pack, PackBuilder};
 use crate::read::Entry;
@@ -23,9 +26,14 @@ const CLAIM: u8 = 2;
 /// Replicas of 0.2.0 stop at it, which they must, since they cannot obey it.
 const ORDER: u8 = 3;
 
+/// The year 10,000. Every system's type for times holds that.
+pub(super) const TIME_MS_MAX: u64 = 253_402_300_800_000;
+
 /// A note travels as a claim with this offset, which never counts. So replicas of 0.2.0 pass it.
 const NOTE: u64 = u64::MAX;
 
+/// In the number of a batch: a [`Stamp`] lies before the pack, at which replicas of 0.2.0 stop.
+const HAS_STAMP: u64 = 1 << 61;
 /// In the number of a batch: its replica is of 0.3.0 or later.
 const KNOWS_ORDERS: u64 = 1 << 62;
 /// In the number of a batch: the service's version follows, since it is not 0.
@@ -72,7 +80,29 @@ pub(super) struct Batch {
     /// The commands count only if this version does.
     pub(super) version: u32,
     pub(super) knows_orders: bool,
-    pub(super) commands: Events,
+    pub(super) stamp: Option<Stamp>,
+    /// `None` in a wake-up, which only moves the time.
+    pub(super) commands: Option<Events>,
+}
+
+/// What a batch of a timed service has beside its commands.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Stamp {
+    /// By the members' clocks, when the batch was sent.
+    pub(super) time_ms: u64,
+    /// By the numbers of their commands.
+    pub(super) ids: BTreeMap<u32, String>,
+}
+
+impl Stamp {
+    fn take(body: &mut Bytes) -> Result<Self, String> {
+        let mut rest = &body[..];
+        let stamp: Self = rmp_serde::from_read(&mut rest).map_err(|error| error.to_string())?;
+        let is_sound = stamp.time_ms <= TIME_MS_MAX
+            && stamp.ids.values().all(|id| id.len() <= REQUEST_ID_BYTES_MAX);
+        body.advance(body.len() - rest.len());
+        is_sound.then_some(stamp).ok_or_else(|| "its time or an id is out of range".to_owned())
+    }
 }
 
 /// What replicas and operators tell each other. No state depends on a note.
@@ -159,26 +189,35 @@ pub(super) struct Header {
     /// Whether it was written to create the service.
     pub(super) is_first: bool,
     pub(super) version: u32,
+    /// The length of the memo, which lies between the header and the state.
+    pub(super) memo_bytes: u32,
 }
 
 impl Header {
+    pub(super) const fn new(is_first: bool, version: u32) -> Self {
+        Self { is_first, version, memo_bytes: 0 }
+    }
+
     /// Version 0 has the layout that replicas of 0.2.0 read.
     pub(super) fn encode(self) -> Vec<u8> {
-        match self.version {
-            0 => vec![1, self.is_first.into()],
-            version => [&[2, self.is_first.into()], &version.to_be_bytes()[..]].concat(),
+        let (is_first, version) = (self.is_first.into(), self.version.to_be_bytes());
+        match (self.version, self.memo_bytes) {
+            (0, 0) => vec![1, is_first],
+            (_, 0) => [&[2, is_first], &version[..]].concat(),
+            (_, memo) => [&[3, is_first], &version[..], &memo.to_be_bytes()].concat(),
         }
     }
 
     /// Takes it from the start of a first piece. `None` for the layout of a later release.
     pub(super) fn take(data: &mut Bytes) -> Option<Self> {
         let (layout, is_first) = (data.try_get_u8().ok()?, data.try_get_u8().ok()?);
-        let version = match (layout, is_first) {
-            (1, 0 | 1) => 0,
-            (2, 0 | 1) => data.try_get_u32().ok()?,
+        let (version, memo_bytes) = match (layout, is_first) {
+            (1, 0 | 1) => (0, 0),
+            (2, 0 | 1) => (data.try_get_u32().ok()?, 0),
+            (3, 0 | 1) => (data.try_get_u32().ok()?, data.try_get_u32().ok()?),
             _ => return None,
         };
-        Some(Self { is_first: is_first == 1, version })
+        Some(Self { is_first: is_first == 1, version, memo_bytes })
     }
 
     /// `None` unless it is a snapshot's first piece.
@@ -204,7 +243,7 @@ pub fn hold_name(service: &str) -> Result<String, ServiceError> {
 /// The entry is one of this service, but malformed or of a later version.
 pub fn commands_in(entry: &Entry, hold: &str) -> Result<Option<Events>, ServiceError> {
     Ok(match Record::of(entry, hold)? {
-        Some(Record::Commands(batch)) => Some(batch.commands),
+        Some(Record::Commands(batch)) => batch.commands,
         _ => None,
     })
 }
@@ -214,16 +253,23 @@ pub(super) fn encode_commands(
     trims: bool,
     version: u32,
     id: BatchId,
-    pack: PackBuilder,
+    (stamp, pack): (Option<Stamp>, PackBuilder),
 ) -> Bytes {
     let mut payload = Named::header(hold, if trims { COMMANDS } else { HISTORY });
     payload.reserve_exact(20 + pack.byte_len());
     payload.put_u64(id.replica);
-    payload.put_u64(id.number | KNOWS_ORDERS | if version > 0 { HAS_VERSION } else { 0 });
+    let has = |flag, is_set| if is_set { flag } else { 0 };
+    let flags = KNOWS_ORDERS | has(HAS_VERSION, version > 0) | has(HAS_STAMP, stamp.is_some());
+    payload.put_u64(id.number | flags);
     if version > 0 {
         payload.put_u32(version);
     }
-    payload.put(pack.finish());
+    if let Some(stamp) = &stamp {
+        rmp_serde::encode::write(&mut payload, stamp).expect("a vector takes all");
+    }
+    if stamp.is_none() || !pack.is_empty() {
+        payload.put(pack.finish());
+    }
     payload.into()
 }
 
@@ -271,11 +317,16 @@ impl Record {
                     0 => 0,
                     _ => body.try_get_u32().map_err(|error| wrong(&error))?,
                 };
+                let stamp = (number & HAS_STAMP != 0).then(|| Stamp::take(&mut body));
+                let stamp = stamp.transpose().map_err(|error| wrong(&error))?;
+                let has_commands = stamp.is_none() || !body.is_empty();
+                let commands = has_commands.then(|| Pack::events(entry.offset, &body));
                 Ok(Some(Self::Commands(Batch {
-                    id: BatchId { replica, number: number & !(KNOWS_ORDERS | HAS_VERSION) },
+                    id: BatchId { replica, number: number % HAS_STAMP },
                     version,
                     knows_orders: number & KNOWS_ORDERS != 0,
-                    commands: Pack::events(entry.offset, &body).map_err(|error| wrong(&error))?,
+                    stamp,
+                    commands: commands.transpose().map_err(|error| wrong(&error))?,
                 })))
             }
             CLAIM => Ok(match (number()?, number()?) {

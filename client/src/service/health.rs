@@ -119,6 +119,9 @@ impl<O> Shared<O> {
                     ServiceError::Restore { at, .. } if is_public => {
                         format!("it cannot read the snapshot at offset {at}: {SEE_PROGRAM}")
                     }
+                    ServiceError::Store { .. } if is_public => {
+                        format!("its store has failed: {SEE_PROGRAM}")
+                    }
                     why => format!("it has stopped: {why}"),
                 };
                 return vec![Trouble::error("service_stopped", subject, problem, "")];

@@ -3,8 +3,10 @@
 //! The order is snapshot, hold, trim. So the hold always protects a whole snapshot and all commands
 //! after it, and a crash anywhere only wastes a snapshot.
 
+use std::io::{self, Write as _};
 use std::ops::Range;
 
+use bytes::Bytes;
 use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::HeldCursor;
@@ -15,6 +17,7 @@ use tokio::time::timeout;
 
 use super::error::ServiceError;
 use super::feed::Notice;
+use super::folder::Folder;
 use super::format::{Header, hold_name};
 use super::health::Setback;
 use super::link::Shared;
@@ -30,6 +33,8 @@ pub(super) type Wisher = oneshot::Sender<Result<Offset, ServiceError>>;
 /// A snapshot of the state at `at`.
 pub(super) struct Save {
     pub(super) at: Offset,
+    /// Empty unless the service is timed.
+    pub(super) memo: Bytes,
     /// Its bytes, once they have been read back.
     pub(super) state: oneshot::Receiver<Result<SavedState, String>>,
     /// Whether another replica has the same state. None may answer.
@@ -61,7 +66,8 @@ pub(super) async fn create(
                 Ok(Some(winner)) => winner,
                 Ok(None) => {
                     let state = first.take().ok_or(ServiceError::Deleted)?;
-                    write(log, hold, holds.end, Header { is_first: true, version }, state).await?;
+                    let header = Header::new(true, version);
+                    write(log, hold, holds.end, header, (Bytes::new(), state)).await?;
                     continue;
                 }
                 // The service runs by now.
@@ -112,12 +118,15 @@ pub(super) async fn write(
     hold: &str,
     at: Offset,
     header: Header,
-    mut state: SavedState,
+    (memo, mut state): (Bytes, SavedState),
 ) -> Result<HeldCursor, ServiceError> {
-    let header = header.encode();
-    let (mut writer, bytes) = (Writer::new(log, hold, at), (header.len() + state.unread()) as u64);
+    let memo_bytes = u32::try_from(memo.len()).expect("the window of requests is smaller");
+    let header = Header { memo_bytes, ..header }.encode();
+    let bytes = (header.len() + memo.len() + state.unread()) as u64;
+    let mut writer = Writer::new(log, hold, at);
     writer.write(&header).await?;
-    while let Some(chunk) = state.pop() {
+    writer.write(&memo).await?;
+    while let Some(chunk) = state.with(SavedState::pop).await.map_err(spool_failed)? {
         writer.write(&chunk).await?;
     }
     Ok(HeldCursor::new(hold, at, writer.finish().await?.first, bytes))
@@ -145,17 +154,34 @@ pub(super) fn of_later_release(found: Checkpoint) -> ServiceError {
     }
 }
 
+fn spool_failed(error: io::Error) -> ServiceError {
+    ServiceError::Store { why: format!("its folder cannot hold a snapshot: {error}") }
+}
+
+/// A snapshot as it was read from the log.
+pub(super) struct Loaded {
+    pub(super) header: Header,
+    pub(super) memo: Bytes,
+    pub(super) state: SavedState,
+}
+
+/// With a `folder`, the state goes into a file there.
 pub(super) async fn load(
     log: &Client,
     hold: &str,
     found: Checkpoint,
-) -> Result<(Header, SavedState), ServiceError> {
-    let (mut reader, mut state) = (Reader::new(log, hold, found), SavedState::default());
-    let mut header = None;
+    folder: Option<&Folder>,
+) -> Result<Loaded, ServiceError> {
+    let state = folder.map(Folder::spool).transpose().map_err(spool_failed)?;
+    let (mut reader, mut state) = (Reader::new(log, hold, found), state.unwrap_or_default());
+    let (mut header, mut memo) = (None, Vec::new());
     loop {
         let mut piece = match reader.next().await {
             Ok(Some(piece)) => piece,
-            Ok(None) => return Ok((header.ok_or_else(|| of_later_release(found))?, state)),
+            Ok(None) => {
+                let header = header.ok_or_else(|| of_later_release(found))?;
+                return Ok(Loaded { header, memo: memo.into(), state });
+            }
             Err(ReadError::Log(error)) => return Err(error.into()),
             Err(why) => {
                 return Err(ServiceError::Restore { at: found.first, why: why.to_string() });
@@ -164,21 +190,23 @@ pub(super) async fn load(
         if header.is_none() {
             header = Some(Header::take(&mut piece).ok_or_else(|| of_later_release(found))?);
         }
+        let missing = header.map_or(0, |it| it.memo_bytes as usize - memo.len());
+        memo.extend_from_slice(&piece.split_to(missing.min(piece.len())));
         // A piece keeps a whole read in memory, which may be mostly entries of others.
-        state.push(piece.to_vec().into());
+        state.with(move |state| state.write_all(&piece)).await.map_err(spool_failed)?;
     }
 }
 
 /// Writes the feed's snapshots, while commands go on.
 pub(super) async fn run<O>(shared: &Shared<O>, mut saves: mpsc::UnboundedReceiver<Save>) {
     let mut trimmer = Trimmer::default();
-    while let Some(Save { at, state, verdict, owners, wishers }) = saves.recv().await {
+    while let Some(Save { at, memo, state, verdict, owners, wishers }) = saves.recv().await {
         let saving = async {
             let state = state.await.unwrap_or_else(|_| Err("its check has ended".to_owned()));
             let state = state.map_err(|why| ServiceError::Snapshot { why })?;
             let verdict = timeout(answer_time(state.unread() as u64), verdict).await;
             verdict.ok().and_then(Result::ok).unwrap_or(Ok(()))?;
-            save(shared, at, state).await
+            save(shared, at, (memo, state)).await
         };
         let saved = saving.await;
         let setback = match &saved {
@@ -200,10 +228,13 @@ pub(super) async fn run<O>(shared: &Shared<O>, mut saves: mpsc::UnboundedReceive
     }
 }
 
-async fn save<O>(shared: &Shared<O>, at: Offset, state: SavedState) -> Result<(), ServiceError> {
+async fn save<O>(
+    shared: &Shared<O>,
+    at: Offset,
+    state: (Bytes, SavedState),
+) -> Result<(), ServiceError> {
     let Shared { log, hold, version, options, .. } = shared;
-    let header = Header { is_first: false, version: *version };
-    let mut held = write(log, hold, at, header, state).await?;
+    let mut held = write(log, hold, at, Header::new(false, *version), state).await?;
     // A replica that loads an earlier snapshot would never catch up if trims kept passing it.
     let earliest = at.saturating_back(loading_lag_max(options.snapshot_every, held.live_bytes));
     let parts = log.parts().await.unwrap_or_default();

@@ -93,6 +93,19 @@ impl Ledger {
         Ok(Self { log_start: holds.start, ..Self::new(found, version, held.live_bytes) })
     }
 
+    /// Leaves out the entries before `at`, for a store that has applied them. It knows the `fence`
+    /// there. If the last commands lie before that fence, they would void no further order.
+    pub(super) fn skip_to(&mut self, at: Offset, fence: Offset) {
+        if at > self.end {
+            (self.end, self.commands_end, self.fence) = (at, at, self.fence.max(fence));
+            self.knows_orders = true;
+        }
+    }
+
+    pub(super) const fn log_start(&self) -> Offset {
+        self.log_start
+    }
+
     /// Notes all entries up to the log's present end. `visit` gets each record, and whether it is
     /// an order that counts.
     pub(super) async fn catch_up(
@@ -134,7 +147,7 @@ impl Ledger {
     }
 
     fn note_piece(&mut self, piece: &Piece) {
-        if Header::of(piece) == Some(Header { is_first: false, version: self.version }) {
+        if Header::of(piece).is_some_and(|it| !it.is_first && it.version == self.version) {
             self.begun.truncate(BEGUN_MAX - 1);
             self.begun.push_front(piece.of);
             // A replica of 0.2.0 takes its snapshot without a note.

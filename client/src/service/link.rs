@@ -12,13 +12,16 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::clock::{self, Clock};
 use super::error::{ProposeError, ServiceError};
-use super::feed::{Feed, Notice, Wish};
+use super::feed::{Feed, Notice, Wish, resume};
+use super::folder::Folder;
 use super::format::{COMMAND_BYTES_MAX, Note, Stop, hold_name};
 use super::health::Health;
 use super::keeper::{self, Save};
+use super::memo::{Memo, REQUEST_ID_BYTES_MAX};
 use super::options::ServiceOptions;
-use super::proposals::{self, Proposals};
+use super::proposals::{self, Proposals, Request};
 use super::saved::SavedState;
 use super::turns::{answer_time, hand_over_time};
 use crate::client::Client;
@@ -32,6 +35,22 @@ const FAREWELL_WAIT: Duration = Duration::from_secs(1);
 /// A small entry, and what is to be done with the outcome of its append.
 type Post<O> = (Bytes, Box<dyn FnOnce(&Shared<O>, Result<(), ServiceError>) + Send>);
 
+/// What a service needs beside its commands.
+#[derive(Debug)]
+pub enum Kind {
+    /// Nothing.
+    Plain,
+    /// The time, timers and request ids.
+    Timed,
+    /// These too, and its state lies on disk.
+    Stored {
+        /// Where.
+        folder: Folder,
+        /// Those of the store with which the owner can go on, or none.
+        rows: Vec<(u64, Vec<u8>)>,
+    },
+}
+
 /// What the callers, the feed and the tasks of one replica share. `O` is the output of `apply`.
 pub(super) struct Shared<O> {
     pub(super) log: Client,
@@ -41,6 +60,8 @@ pub(super) struct Shared<O> {
     /// The version of the program.
     pub(super) version: u32,
     pub(super) options: ServiceOptions,
+    /// Only a timed service has one.
+    pub(super) clock: Option<Clock>,
     pub(super) proposals: Proposals<O>,
     pub(super) own: Arc<OwnEntries>,
     pub(super) progress: Progress,
@@ -142,6 +163,7 @@ impl<O> Shared<O> {
             _ = self.stopped() => {}
             () = proposals::send(self) => {}
             never = self.progress.ask_for_ends(&self.log) => match never {},
+            never = clock::run(self) => match never {},
             () = keeper::run(self, saves) => {}
             () = posting => {}
             () = reporting() => {}
@@ -208,13 +230,23 @@ impl<O: Send + 'static> Link<O> {
     pub async fn open(
         log: &Client,
         name: &str,
-        version: u32,
+        (version, kind): (u32, Kind),
         first: SavedState,
         options: ServiceOptions,
     ) -> Result<(Self, Feed<O>), ServiceError> {
         let (log, hold) = (log.as_service(), hold_name(name)?);
         let runtime = log.hub().runtime().clone();
-        if options.must_exist || options.is_read_only {
+        let clock = (!matches!(kind, Kind::Plain)).then(Clock::new);
+        let (folder, rows) = match kind {
+            Kind::Stored { folder, rows } => (Some(folder), rows),
+            Kind::Plain | Kind::Timed => (None, Vec::new()),
+        };
+        let mut stored = None::<Memo>;
+        if let Some(folder) = folder.as_ref().filter(|_| !rows.is_empty()) {
+            stored = Some(runtime.within(resume::check_store(&log, name, folder, rows)).await?);
+        } else if let Some(folder) = folder.as_ref().filter(|it| it.has_store()) {
+            resume::require(&log, name, folder).await?;
+        } else if options.must_exist || options.is_read_only {
             keeper::require(&log, name).await?;
         } else {
             runtime.within(keeper::create(&log, &hold, version, first)).await?;
@@ -227,6 +259,7 @@ impl<O: Send + 'static> Link<O> {
             replica: rand::random::<u64>().max(1),
             version,
             options,
+            clock,
             proposals: Proposals::new(),
             own: Arc::default(),
             progress: Progress::new(Offset::ZERO),
@@ -247,8 +280,8 @@ impl<O: Send + 'static> Link<O> {
             own.run(inboxes).await;
             drop(has_left);
         });
-        let feed =
-            runtime.within(async { Feed::new(Arc::clone(&shared), notices.1, saves.0) }).await;
+        let feed = async { Feed::new(Arc::clone(&shared), (notices.1, saves.0), folder, stored) };
+        let feed = runtime.within(feed).await;
         Ok((Self(Arc::new(Owner { shared })), feed))
     }
 
@@ -270,13 +303,14 @@ impl<O: Send + 'static> Link<O> {
         }
     }
 
-    /// Appends an encoded command, and returns what was given to its [`Command::answer`].
+    /// Appends an encoded command, and returns what was given to its [`Command::answer`]. Only a
+    /// timed service may give it an `id`.
     ///
     /// # Errors
     /// [`ProposeError`].
     ///
     /// [`Command::answer`]: super::steps::Command::answer
-    pub async fn propose(&self, command: Bytes) -> Result<O, ProposeError> {
+    pub async fn propose(&self, command: Bytes, id: Option<String>) -> Result<O, ProposeError> {
         self.check().map_err(ProposeError::never)?;
         if self.0.shared.options.is_read_only {
             return Err(ProposeError::never(ServiceError::ReadOnly));
@@ -284,12 +318,23 @@ impl<O: Send + 'static> Link<O> {
         if command.len() > COMMAND_BYTES_MAX {
             return Err(ProposeError::never(ServiceError::TooLarge { length: command.len() }));
         }
-        let mut proposal = self.0.shared.proposals.add(command);
+        if let Some(length) = id.as_ref().map(String::len)
+            && !(1..=REQUEST_ID_BYTES_MAX).contains(&length)
+        {
+            return Err(ProposeError::never(ServiceError::RequestId { length }));
+        }
+        let mut proposal = self.0.shared.proposals.add(Request { command, id });
         let answer = async {
             let answer = proposal.answer().await;
             answer.ok_or_else(|| self.check().err().unwrap_or(ServiceError::OutputLost))
         };
-        self.in_time(answer).await.unwrap_or_else(|cause| Err(proposal.give_up(cause)))
+        self.in_time(answer).await.unwrap_or_else(|cause| {
+            let lacks_time = self.0.shared.clock.as_ref().is_some_and(|it| it.now_ms() == 0);
+            Err(proposal.give_up(match cause {
+                ServiceError::TimedOut { .. } if lacks_time => ServiceError::NoTime,
+                cause => cause,
+            }))
+        })
     }
 
     /// Waits until the state has every command that was committed before this call.

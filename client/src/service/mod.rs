@@ -27,20 +27,25 @@
 //! # }).unwrap();
 //! ```
 //!
+//! For the time, timers and request ids, see [`TimedService`]. For a state on disk, see [`Store`].
+//!
 //! `docs/state-machines.md` is the guide, and `docs/internals/services.md` says how it works.
 
 mod checker;
+mod clock;
 mod comparison;
 mod digest;
 mod error;
 mod feed;
 mod fields;
+mod folder;
 mod follower;
 mod format;
 mod health;
 mod keeper;
 mod ledger;
 mod link;
+mod memo;
 mod operator;
 mod options;
 mod proposals;
@@ -49,12 +54,16 @@ mod saved;
 mod snapshots;
 mod standby;
 mod steps;
+mod store;
+mod store_follower;
 #[cfg(test)]
 mod tests;
+mod timed;
 mod turns;
 mod values;
 
 use std::io::{self, Read, Write};
+use std::time::SystemTime;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -62,18 +71,22 @@ use serde::de::DeserializeOwned;
 pub use self::digest::Digest;
 pub use self::error::{Effect, ProposeError, ServiceError};
 pub use self::format::COMMAND_BYTES_MAX;
+pub use self::memo::{REQUEST_ID_BYTES_MAX, REQUEST_WINDOW, REQUEST_WINDOW_BYTES, RowChange};
 pub use self::options::ServiceOptions;
 pub use self::replicated::Replicated;
+pub use self::store::{OnDisk, Store, Stored, View};
+pub use self::timed::{Context, Timed, TimedService};
 use crate::state_machine::ApplyError;
 
 /// A service without its types, for the Python package, the simulator and the command line. Any
 /// version may change this.
 #[doc(hidden)]
 pub mod untyped {
-    pub use super::digest::Digester;
-    pub use super::feed::Feed;
+    pub use super::digest::{ByteDigester, Digester};
+    pub use super::feed::{Admission, Comparer, Feed};
+    pub use super::folder::Folder;
     pub use super::format::{CommandId, Stop, commands_in, hold_name};
-    pub use super::link::Link;
+    pub use super::link::{Kind, Link};
     pub use super::operator::{Description, Operator, OrderError, StoredSnapshot};
     pub use super::saved::SavedState;
     pub use super::snapshots::Saver;
@@ -120,6 +133,40 @@ pub trait Service: Snapshot + Send + Sync + 'static {
     /// return `Digest::of(output)`.
     fn output_digest(output: &Self::Output) -> Option<Digest> {
         let _ = output;
+        None
+    }
+
+    // `Timed` implements the rest.
+
+    #[doc(hidden)]
+    const IS_TIMED: bool = false;
+
+    #[doc(hidden)]
+    fn apply_in_context(
+        &mut self,
+        command: Self::Command,
+        _: &Context,
+    ) -> Result<Self::Output, ApplyError> {
+        self.apply(command)
+    }
+
+    #[doc(hidden)]
+    fn time_of_first_timer(&self) -> Option<SystemTime> {
+        None
+    }
+
+    #[doc(hidden)]
+    fn wake_if_due(&mut self, _: &Context) -> Result<(), ApplyError> {
+        Ok(())
+    }
+
+    #[doc(hidden)]
+    fn encode_kept_output(_: &Self::Output) -> Option<Vec<u8>> {
+        None
+    }
+
+    #[doc(hidden)]
+    fn decode_kept_output(_: &[u8]) -> Option<Self::Output> {
         None
     }
 }

@@ -288,7 +288,7 @@ impl Operator {
                 (snapshot, Checkpoint { at: snapshot.covers, first: from })
             }
         };
-        Ok((snapshot, keeper::load(&self.log, &self.hold, checkpoint).await?.1))
+        Ok((snapshot, keeper::load(&self.log, &self.hold, checkpoint, None).await?.state))
     }
 
     /// Has all replicas go on from this state, which is one of that `version`.
@@ -309,9 +309,15 @@ impl Operator {
         for _ in 0..ATTEMPTS_MAX {
             // A later snapshot would move the hold past the state, so the order knows of none.
             self.catch_up(|_| {}).await?;
-            let (since, header) = (self.ledger.end(), Header { is_first: false, version });
-            let written =
-                keeper::write(&self.log, &self.hold, Offset::ZERO, header, state.clone()).await?;
+            let (since, header) = (self.ledger.end(), Header::new(false, version));
+            let written = keeper::write(
+                &self.log,
+                &self.hold,
+                Offset::ZERO,
+                header,
+                (Bytes::new(), state.clone()),
+            )
+            .await?;
             let order = Order {
                 version,
                 since,
@@ -501,7 +507,7 @@ impl Found {
         let Checkpoint { at: covers, first: offset } = piece.of;
         self.begun.extend(Header::of(piece).map(|header| (offset, (header, entry.time))));
         let ended = piece.is_last.then(|| self.begun.remove(&offset)).flatten();
-        let Some((Header { is_first, version }, time)) = ended else { return };
+        let Some((Header { is_first, version, .. }, time)) = ended else { return };
         // It belongs to an order, or its writer was not the first to create the service.
         if covers == Offset::ZERO || (is_first && covers < self.created_at) {
             return;

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::error::{Effect, ProposeError, ServiceError};
 use super::feed::Notice;
-use super::format::{BatchId, encode_commands};
+use super::format::{BatchId, Stamp, encode_commands};
 use super::link::Shared;
 use crate::pack::PackBuilder;
 
@@ -21,6 +21,8 @@ use crate::pack::PackBuilder;
 const ENTRIES_IN_FLIGHT_MAX: usize = 2;
 /// An entry takes no further command beyond this.
 const ENTRY_BYTES_MAX: usize = 1 << 20;
+/// The number of a batch without commands. Those of proposals begin at 1.
+const WAKE_UP: u64 = 0;
 
 pub(super) struct Proposals<O> {
     waiting: Mutex<Unanswered<O>>,
@@ -29,11 +31,19 @@ pub(super) struct Proposals<O> {
 
 struct Unanswered<O> {
     last_number: u64,
-    queued: BTreeMap<u64, (Bytes, Caller<O>)>,
+    queued: BTreeMap<u64, (Request, Caller<O>)>,
+    /// An entry with at least this time is wanted, even if it has no command.
+    wake_up_ms: Option<u64>,
     /// By the number of their batch, which is that of its first proposal.
     sent: BTreeMap<u64, Vec<Caller<O>>>,
     /// Nothing is sent until then, so that a snapshot can have all commands.
     paused_until: Option<Instant>,
+}
+
+/// An encoded command, and the id that it may have.
+pub(super) struct Request {
+    pub(super) command: Bytes,
+    pub(super) id: Option<String>,
 }
 
 /// Somebody who waits for the output of a command.
@@ -55,6 +65,11 @@ impl<O> Caller<O> {
     pub(super) fn answer(self, output: O) {
         // The caller may have given up.
         drop(self.answer.send(Ok(output)));
+    }
+
+    pub(super) fn answer_without_output(self) {
+        let error = ProposeError { effect: Effect::Once, cause: ServiceError::OutputNotKept };
+        drop(self.answer.send(Err(error)));
     }
 
     fn note_commit(&self) {
@@ -95,7 +110,8 @@ impl<O> Drop for Proposal<'_, O> {
 impl<O> Proposals<O> {
     pub(super) fn new() -> Self {
         let (queued, sent) = (BTreeMap::new(), BTreeMap::new());
-        let waiting = Unanswered { last_number: 0, queued, sent, paused_until: None };
+        let waiting =
+            Unanswered { last_number: 0, queued, wake_up_ms: None, sent, paused_until: None };
         Self { waiting: Mutex::new(waiting), has_new: Notify::new() }
     }
 
@@ -103,13 +119,13 @@ impl<O> Proposals<O> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(super) fn add(&self, command: Bytes) -> Proposal<'_, O> {
+    pub(super) fn add(&self, request: Request) -> Proposal<'_, O> {
         let ((sender, answer), is_committed) = (oneshot::channel(), Arc::<AtomicBool>::default());
         let caller = Caller { answer: sender, is_committed: Arc::clone(&is_committed) };
         let mut waiting = self.lock();
         waiting.last_number += 1;
         let number = waiting.last_number;
-        waiting.queued.insert(number, (command, caller));
+        waiting.queued.insert(number, (request, caller));
         drop(waiting);
         self.has_new.notify_one();
         Proposal { among: self, number, answer, is_committed }
@@ -120,6 +136,12 @@ impl<O> Proposals<O> {
         let callers = self.lock().sent.remove(&batch).unwrap_or_default();
         callers.iter().for_each(Caller::note_commit);
         callers
+    }
+
+    /// Has an entry appended whose time is at least `at_ms`, which the clock has reached.
+    pub(super) fn wish_wake_up(&self, at_ms: u64) {
+        self.lock().wake_up_ms = Some(at_ms);
+        self.has_new.notify_one();
     }
 
     pub(super) fn pause(&self, until: Instant) {
@@ -143,34 +165,46 @@ impl<O> Proposals<O> {
         }
     }
 
-    fn next_batch(&self) -> Option<(u64, PackBuilder)> {
+    /// The stamp has the least time that the batch must get.
+    fn next_batch(&self) -> Option<(u64, Stamp, PackBuilder)> {
         let mut waiting = self.lock();
         waiting.paused_until.take_if(|until| *until <= Instant::now());
         waiting.paused_until.is_none().then_some(())?;
-        let batch = *waiting.queued.first_key_value()?.0;
-        let (mut pack, mut callers) = (PackBuilder::new(), Vec::new());
+        let wake_up_ms = waiting.wake_up_ms.take();
+        let first = waiting.queued.first_key_value().map(|(number, _)| *number);
+        let batch = first.or(wake_up_ms.map(|_| WAKE_UP))?;
+        let mut stamp = Stamp { time_ms: wake_up_ms.unwrap_or(0), ..Stamp::default() };
+        let (mut pack, mut callers, mut id_bytes) = (PackBuilder::new(), Vec::new(), 0);
         while let Some(next) = waiting.queued.first_entry()
-            && (pack.is_empty() || pack.byte_len() + next.get().0.len() <= ENTRY_BYTES_MAX)
+            && let bytes = pack.byte_len() + id_bytes + next.get().0.command.len()
+            && (pack.is_empty() || bytes <= ENTRY_BYTES_MAX)
         {
-            let (command, caller) = next.remove();
-            pack.push(&command).expect("the limit of a command is below that of a pack");
+            let (Request { command, id }, caller) = next.remove();
+            let number = pack.push(&command).expect("a command's limit is below that of a pack");
+            id_bytes += id.as_ref().map_or(0, String::len);
+            stamp.ids.extend(id.map(|id| (number, id)));
             callers.push(caller);
         }
-        waiting.sent.insert(batch, callers);
-        Some((batch, pack))
+        waiting.sent.extend(first.map(|batch| (batch, callers)));
+        Some((batch, stamp, pack))
     }
 }
 
 /// Appends the proposals, for ever. The client repeats an append, and the log takes it once.
 pub(super) async fn send<O>(shared: &Shared<O>) {
-    let Shared { log, hold, replica, version, options, proposals, own, .. } = shared;
+    let Shared { log, hold, replica, version, options, proposals, own, clock, .. } = shared;
+    if let Some(clock) = clock {
+        clock.ready().await;
+    }
     let mut in_flight = FuturesOrdered::new();
     loop {
         while in_flight.len() < ENTRIES_IN_FLIGHT_MAX
-            && let Some((number, pack)) = proposals.next_batch()
+            && let Some((number, stamp, pack)) = proposals.next_batch()
         {
             let id = BatchId { replica: *replica, number };
-            let payload = encode_commands(hold, options.trims, *version, id, pack);
+            let stamp =
+                clock.as_ref().map(|it| Stamp { time_ms: it.now_ms().max(stamp.time_ms), ..stamp });
+            let payload = encode_commands(hold, options.trims, *version, id, (stamp, pack));
             let append = own.keep(log.append(payload.clone()), payload, true);
             in_flight.push_back(async move { (number, append.await) });
         }

@@ -2,16 +2,21 @@
 
 use std::cell::Cell;
 use std::fmt;
+use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock};
 
+use loglog_platform::machine;
 use loglog_proto::Offset;
 
-use super::Service;
 use super::error::{ProposeError, ServiceError};
 use super::follower::Follower;
-use super::link::Link;
+use super::link::{Kind, Link};
 use super::options::ServiceOptions;
+use super::store::{Store, Stored};
+use super::store_follower::{self, Opened, StoreFollower};
+use super::timed::{Timed, TimedService};
 use super::values::{encode_command, encode_first};
+use super::{Service, Snapshot};
 use crate::client::Client;
 
 thread_local! {
@@ -70,7 +75,8 @@ impl<S: Service> Replicated<S> {
         options: ServiceOptions,
     ) -> Result<Self, ServiceError> {
         let saved = encode_first(&first).map_err(|why| ServiceError::Snapshot { why })?;
-        let (link, feed) = Link::open(log, name, S::VERSION, saved, options).await?;
+        let kind = if S::IS_TIMED { Kind::Timed } else { Kind::Plain };
+        let (link, feed) = Link::open(log, name, (S::VERSION, kind), saved, options).await?;
         let state = Arc::new(RwLock::new(first));
         log.hub().runtime().spawn(Follower::new(feed, Arc::clone(&state)).run());
         link.ready().await?;
@@ -85,9 +91,17 @@ impl<S: Service> Replicated<S> {
     /// # Errors
     /// [`ProposeError`] says whether the command takes effect all the same.
     pub async fn propose(&self, command: S::Command) -> Result<S::Output, ProposeError> {
+        self.propose_with(command, None).await
+    }
+
+    async fn propose_with(
+        &self,
+        command: S::Command,
+        id: Option<String>,
+    ) -> Result<S::Output, ProposeError> {
         self.check_outside().map_err(ProposeError::never)?;
         let wrong = |why| ProposeError::never(ServiceError::Encode { why });
-        self.link.propose(encode_command::<S>(&command).map_err(wrong)?).await
+        self.link.propose(encode_command::<S>(&command).map_err(wrong)?, id).await
     }
 
     /// Calls `look` with a state that has every command that was committed before this call. So the
@@ -162,5 +176,45 @@ impl<S: Service> Replicated<S> {
     fn check_outside(&self) -> Result<(), ServiceError> {
         let is_inside = LOOKS_AT.get() == Arc::as_ptr(&self.state).addr();
         if is_inside { Err(ServiceError::Nested) } else { Ok(()) }
+    }
+}
+
+impl<S: TimedService + Snapshot> Replicated<Timed<S>> {
+    /// As [`Replicated::propose`], but of all proposals with this `id` only the first takes effect,
+    /// whichever program makes them. The others get its output, even if their commands differ. So
+    /// after any error you may repeat it, within [`REQUEST_WINDOW`](super::REQUEST_WINDOW).
+    ///
+    /// # Errors
+    /// As [`Replicated::propose`]. An `effect` tells only of this call, and not of earlier ones.
+    pub async fn propose_once(
+        &self,
+        id: &str,
+        command: S::Command,
+    ) -> Result<S::Output, ProposeError> {
+        self.propose_with(command, Some(id.to_owned())).await
+    }
+}
+
+impl<S: Store> Replicated<Stored<S>> {
+    /// As [`Replicated::open_with`], for a service that keeps its state in `folder`. It goes on with
+    /// the store there, or loads the newest snapshot. A new service begins with an empty store.
+    ///
+    /// # Errors
+    /// As [`Replicated::open`]. [`ServiceError::Store`] if the folder is in use, or has the store of
+    /// another service or log.
+    pub async fn open_stored(
+        log: &Client,
+        name: &str,
+        folder: impl AsRef<Path>,
+        options: ServiceOptions,
+    ) -> Result<Self, ServiceError> {
+        let (path, runtime) = (folder.as_ref().to_owned(), log.hub().runtime());
+        let opened = runtime.within(machine::blocking(move || store_follower::open(&path))).await;
+        let Opened { state, kind, folder, first } = opened.ok_or(ServiceError::Closed)??;
+        let (link, feed) = Link::open(log, name, (S::VERSION, kind), first, options).await?;
+        let state = Arc::new(RwLock::new(state));
+        runtime.spawn(StoreFollower::new(feed, Arc::clone(&state), folder).run());
+        link.ready().await?;
+        Ok(Self { link, state })
     }
 }

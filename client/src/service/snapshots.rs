@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use loglog_proto::Offset;
 use tokio::sync::oneshot;
 
@@ -35,6 +36,8 @@ pub(super) struct Snapshots {
     wishers: Vec<Wisher>,
     /// The other replicas that have shown themselves since this one's first snapshot.
     peers: BTreeSet<u64>,
+    /// While the own digest is still being taken: whether nobody else's is awaited any more.
+    without_digest: Option<bool>,
 }
 
 #[derive(Debug, Default)]
@@ -56,8 +59,13 @@ impl Snapshots {
         matches!(self.phase, Phase::Announced)
     }
 
+    pub(super) const fn is_saving(&self) -> bool {
+        matches!(self.phase, Phase::Saving(..))
+    }
+
+    /// A replica that is saving only renews its claim.
     pub(super) const fn note_turn(&mut self) {
-        self.has_turn = true;
+        self.has_turn |= !self.is_saving();
     }
 
     pub(super) fn wish(&mut self, wisher: Wisher) {
@@ -89,20 +97,38 @@ impl Snapshots {
         }
     }
 
-    /// The state is taken at `at`. `owners` knows the entries before that.
-    pub(super) fn begin(&mut self, at: Offset, owners: Owners) -> (Saver, Save) {
+    /// The state is taken at `at`. `owners` knows the entries before that. Unless it `has_digest`,
+    /// no agreement counts before [`Self::note_own_digest`].
+    pub(super) fn begin(
+        &mut self,
+        (at, memo): (Offset, Bytes),
+        owners: Owners,
+        has_digest: bool,
+    ) -> (Saver, Save) {
         let ((saver, state), (judge, verdict)) = (oneshot::channel(), oneshot::channel());
         self.phase = Phase::Saving(at, Some(judge));
+        self.without_digest = (!has_digest).then_some(false);
         if self.peers.is_empty() {
             self.judge(Ok(()));
         }
         let wishers = std::mem::take(&mut self.wishers);
-        (Saver(saver), Save { at, state, verdict, owners, wishers })
+        (Saver(saver), Save { at, memo, state, verdict, owners, wishers })
     }
 
     pub(super) fn judge(&mut self, verdict: Result<(), ServiceError>) {
-        if let Phase::Saving(_, judge) = &mut self.phase {
+        if let (Ok(()), Some(is_agreed)) = (&verdict, &mut self.without_digest) {
+            *is_agreed = true;
+        } else if let Phase::Saving(_, judge) = &mut self.phase {
             judge.take().map(|it| it.send(verdict));
+        }
+    }
+
+    /// The own digest at `at` was compared with those that had come before it.
+    pub(super) fn note_own_digest(&mut self, at: Offset, finding: Result<(), ServiceError>) {
+        if matches!(self.phase, Phase::Saving(own, _) if own == at)
+            && (self.without_digest.take() == Some(true) || finding.is_err())
+        {
+            self.judge(finding);
         }
     }
 

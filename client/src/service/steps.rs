@@ -20,7 +20,8 @@ pub enum Step<O> {
     /// Turn the snapshot of this earlier version into one of the program's, and give that to
     /// [`Feed::migrate`](super::feed::Feed::migrate).
     Migrate(u32, SavedState),
-    /// Apply these in order.
+    /// Apply these in order, each after [`Feed::admit`](super::feed::Feed::admit). For a store they
+    /// are one run, which may be empty.
     Apply(Vec<Command<O>>),
     /// Let callers see the draft in place of their state.
     Reveal,
@@ -43,6 +44,11 @@ pub struct Command<O> {
     pub is_own: bool,
     /// Whether a replica of 0.2.0 has proposed it.
     pub is_of_older_release: bool,
+    /// Whether it has no bytes, and only moves the time.
+    pub is_wake_up: bool,
+    /// The time at which its entry was sent, or 0.
+    pub(super) stamp_ms: u64,
+    pub(super) id: Option<String>,
     pub(super) caller: Option<Caller<O>>,
 }
 
@@ -51,6 +57,19 @@ impl<O> Command<O> {
     pub fn answer(&mut self, output: O) {
         if let Some(caller) = self.caller.take() {
             caller.answer(output);
+        }
+    }
+
+    /// Whether its output must be given to [`Feed::remember`](super::feed::Feed::remember).
+    #[must_use]
+    pub const fn has_id(&self) -> bool {
+        self.id.is_some()
+    }
+
+    /// Tells the proposer of a repeat that the first output cannot be given again.
+    pub fn answer_without_output(&mut self) {
+        if let Some(caller) = self.caller.take() {
+            caller.answer_without_output();
         }
     }
 }

@@ -19,6 +19,9 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// as long again for its check.
 const BYTES_PER_SECOND_MIN: u64 = 32 << 20;
 
+/// The writer of a snapshot on disk claims it again so often, since its check may take any time.
+pub(super) const RENEWAL_INTERVAL: Duration = Duration::from_secs(4);
+
 /// A replica that runs answers a note within this, unless it is busy with a large state.
 const ANSWER_TIME: Duration = Duration::from_secs(2);
 /// A replica that closes writes a snapshot of up to this size, and of as much again for each second
@@ -65,6 +68,8 @@ pub(super) struct Turns {
     replayed: u64,
     /// The last piece, or claim that counts.
     last_sign: Offset,
+    /// Whether the replica has begun behind that sign, and so does not know it.
+    lacks_sign: bool,
     busy_until: Option<Instant>,
     opened: Instant,
     /// When a program with a later version has last said that it waits.
@@ -80,6 +85,7 @@ impl Turns {
             distance: 0,
             replayed: 0,
             last_sign: Offset::ZERO,
+            lacks_sign: false,
             busy_until: None,
             opened: Instant::now(),
             successor_seen: None,
@@ -92,15 +98,25 @@ impl Turns {
         *self = Self { snapshot_bytes, opened: self.opened, ..Self::new(self.every) };
     }
 
+    /// The replica goes on with its store, so many bytes of log behind the offset of a snapshot.
+    pub(super) fn resume(&mut self, snapshot_bytes: u64, behind: Length) {
+        self.restart(snapshot_bytes);
+        (self.distance, self.lacks_sign) = (behind.get().saturating_sub(snapshot_bytes), true);
+    }
+
     /// Notes an entry that is no piece of any service's snapshot.
-    pub(super) const fn note_entry(&mut self, length: Length) {
+    pub(super) fn note_entry(&mut self, length: Length) {
         self.distance += length.get();
         self.replayed += length.get();
+        // Its claim would not count for those who know the sign, so they get the first chance.
+        if self.lacks_sign && self.distance >= self.due_after() {
+            self.busy_until.get_or_insert_with(|| Instant::now() + ANSWER_TIME);
+        }
     }
 
     /// Returns whether the claim at `offset` counts.
     pub(super) fn note_claim(&mut self, offset: Offset, after: Offset) -> bool {
-        let counts = after == self.last_sign;
+        let counts = std::mem::take(&mut self.lacks_sign) || after == self.last_sign;
         if counts {
             self.last_sign = offset;
             self.wait();
@@ -109,7 +125,7 @@ impl Turns {
     }
 
     pub(super) fn note_piece(&mut self, offset: Offset, piece: &Piece) {
-        self.last_sign = offset;
+        (self.last_sign, self.lacks_sign) = (offset, false);
         self.wait();
         if piece.is_last {
             self.snapshot_bytes = piece.position.saturating_add(piece.data.len() as u64);

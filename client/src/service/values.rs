@@ -5,13 +5,14 @@ use std::any::Any;
 use std::fmt;
 use std::io::{self, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::SystemTime;
 
 use bytes::Bytes;
 
-use super::Service;
 use super::digest::Digest;
 use super::fields::FieldCount;
 use super::saved::SavedState;
+use super::{Service, Snapshot};
 
 const LOSSES: &str = "MessagePack turns Some(None), Some(()) and Some of JSON's null into None, \
     and serde's attributes may leave out a field";
@@ -28,6 +29,11 @@ fn describe(panic: &(dyn Any + Send)) -> String {
 
 pub(super) fn state_digest<S: Service>(state: &S) -> Option<Digest> {
     catch_unwind(AssertUnwindSafe(|| state.state_digest())).ok()?
+}
+
+/// If this panics, so does the next command, which stops the replica.
+pub(super) fn first_timer<S: Service>(state: &S) -> Option<SystemTime> {
+    catch_unwind(AssertUnwindSafe(|| state.time_of_first_timer())).ok()?
 }
 
 /// A command that cannot be read again would stop every replica, and one that changes would do what
@@ -76,7 +82,7 @@ pub(super) fn read_back<S: Service>(
 }
 
 /// Returns the state, and whether the bytes have a field that it lacks.
-pub(super) fn restore<S: Service>(mut saved: SavedState) -> Result<(S, bool), String> {
+pub(super) fn restore<S: Snapshot>(mut saved: SavedState) -> Result<(S, bool), String> {
     let (mut written, mut known) = (FieldCount::default(), FieldCount::default());
     saved.chunks().filter(|_| S::IS_PLAIN_DATA).for_each(|it| written.add(it));
     let state = caught(|| S::restore(&mut saved))?;
@@ -85,7 +91,7 @@ pub(super) fn restore<S: Service>(mut saved: SavedState) -> Result<(S, bool), St
 }
 
 /// The migration of a service that has none of its own.
-pub(super) fn restore_whole<S: Service>(from: &mut dyn Read) -> io::Result<S> {
+pub(super) fn restore_whole<S: Snapshot>(from: &mut dyn Read) -> io::Result<S> {
     let mut saved = SavedState::default();
     io::copy(from, &mut saved)?;
     match restore(saved).map_err(io::Error::other)? {

@@ -1,9 +1,8 @@
 //! The quick examples.
 
 use std::error::Error;
-use std::time::Duration;
 
-use loglog::Replicated;
+use loglog::{Replicated, Timed};
 use loglog_sim::{Host, check_service};
 use rand::seq::IndexedRandom as _;
 
@@ -19,17 +18,16 @@ mod work_queue;
 async fn arbitrary_commands(host: Host) -> Result<(), Box<dyn Error>> {
     let pieces = ["\n", "\r", " ", "\"", "\\", "\0", "é", "7", "a"];
     let task = pieces.choose_multiple(&mut rand::rng(), 3).copied().collect();
-    let queue = Replicated::open(&host.log, "jobs", Queue::default()).await?;
+    let queue = Replicated::open(&host.log, "jobs", Timed(Queue::default())).await?;
     queue.propose(Command::Add(task)).await?;
-    let (done, now) =
-        (Some(rand::random_range(0..20)), Duration::from_secs(rand::random_range(0..9)));
-    queue.propose(Command::Next { done, now }).await?;
+    let (id, done) = (rand::random_range(0..50).to_string(), Some(rand::random_range(0..20)));
+    queue.propose_once(&id, Command::Next { done }).await?;
     Ok(())
 }
 
 #[test]
 fn the_work_queue_is_the_same_on_all_replicas_and_in_its_snapshots() {
-    check_service("jobs", Queue::default).program(arbitrary_commands).run(0..1);
+    check_service("jobs", Timed::<Queue>::default).program(arbitrary_commands).run(0..1);
 }
 
 #[test]

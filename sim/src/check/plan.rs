@@ -29,8 +29,16 @@ pub(super) struct Plan<S> {
     pub(super) new: Box<dyn Fn() -> S + Send + Sync>,
     pub(super) programs: Vec<Program>,
     pub(super) invariants: Vec<Invariant<S>>,
-    /// The name and version of the service whose commands the state gets, in place of plain entries.
-    pub(super) service: Option<(String, u32)>,
+    /// The service whose commands the state gets, in place of plain entries.
+    pub(super) service: Option<ServicePlan<S>>,
+}
+
+pub(super) struct ServicePlan<S> {
+    pub(super) name: String,
+    pub(super) version: u32,
+    pub(super) is_timed: bool,
+    /// The encoded output of the last command, which a repeat of its request gets.
+    pub(super) last_output: fn(&S) -> &[u8],
 }
 
 pub(super) struct Invariant<S> {

@@ -4,9 +4,10 @@ use std::error::Error;
 use std::fmt::{self, Debug};
 use std::io::{self, Read, Write};
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
-use loglog_client::service::untyped::{Command, Feed, Link, SavedState, Step};
+use loglog_client::service::Context;
+use loglog_client::service::untyped::{Admission, Command, Feed, Kind, Link, SavedState, Step};
 use loglog_client::{
     ApplyError, Entry, Length, Sequence, Service, ServiceError, ServiceOptions, StateMachine,
     TermTag, WriterId,
@@ -14,6 +15,7 @@ use loglog_client::{
 use tokio::time::{sleep, timeout};
 
 use super::place::{ProgramHost, connect, draw_clock_error, draw_time};
+use super::plan::ServicePlan;
 use super::replica::LIFE;
 use super::states::{Origin, States};
 use super::{Check, Host, check};
@@ -34,8 +36,13 @@ pub fn check_service<S>(
 where
     S: Service + PartialEq + Debug,
 {
-    let mut check = check(move || ByEntries(first()));
-    check.0.service = Some((name.to_owned(), S::VERSION));
+    let mut check = check(move || ByEntries(first(), Vec::new()));
+    check.0.service = Some(ServicePlan {
+        name: name.to_owned(),
+        version: S::VERSION,
+        is_timed: S::IS_TIMED,
+        last_output: |state| &state.1,
+    });
     ServiceCheck(check)
 }
 
@@ -75,9 +82,15 @@ impl<S: Service + PartialEq + Debug> ServiceCheck<S> {
     }
 }
 
-/// A service as a state machine whose entries are single commands.
-#[derive(PartialEq)]
-struct ByEntries<S>(S);
+/// A service as a state machine whose entries are single commands, and its last output if it is
+/// timed. An empty entry only moves the time.
+struct ByEntries<S>(S, Vec<u8>);
+
+impl<S: PartialEq> PartialEq for ByEntries<S> {
+    fn eq(&self, other: &Self) -> bool {
+        self.0 == other.0
+    }
+}
 
 impl<S: Debug> Debug for ByEntries<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -87,7 +100,15 @@ impl<S: Debug> Debug for ByEntries<S> {
 
 impl<S: Service> StateMachine for ByEntries<S> {
     fn apply(&mut self, entry: &Entry) -> Result<(), ApplyError> {
-        self.0.apply(rmp_serde::from_slice(&entry.payload)?).map(drop)
+        let mut context = Context::new(entry.offset, entry.time.unwrap_or(UNIX_EPOCH));
+        context.number = u32::try_from((entry.end - entry.offset).get() - 1)?;
+        self.0.wake_if_due(&context)?;
+        if !entry.payload.is_empty() {
+            let command = rmp_serde::from_slice(&entry.payload)?;
+            let output = self.0.apply_in_context(command, &context)?;
+            self.1 = S::encode_kept_output(&output).unwrap_or_default();
+        }
+        Ok(())
     }
 
     fn snapshot(&self, to: &mut dyn Write) -> io::Result<()> {
@@ -134,14 +155,14 @@ pub(super) async fn watch<S>(
 where
     S: StateMachine + PartialEq + Debug + 'static,
 {
-    let (name, version) = states.plan.service.as_ref().expect("the plan is that of a service");
-    let version = *version;
+    let plan = states.plan.service.as_ref().expect("the plan is that of a service");
+    let kind = || (plan.version, if plan.is_timed { Kind::Timed } else { Kind::Plain });
     let first = save(&(states.plan.new)()).map_err(|why| format!("snapshot fails: {why}"))?;
     let log = connect(Duration::from_secs(1)).await;
     let options = ServiceOptions::default().snapshot_every(SNAPSHOT_EVERY).trim(true);
     loop {
         let running = async {
-            let (link, feed) = Link::open(&log, name, version, first.clone(), options).await?;
+            let (link, feed) = Link::open(&log, &plan.name, kind(), first.clone(), options).await?;
             tokio::select! {
                 biased;
                 why = follow(states, feed, number) => Err(why),
@@ -175,10 +196,13 @@ where
             }
             Ok(Step::Apply(commands)) => {
                 for command in commands {
-                    let entry = as_entry(&command);
+                    let admission = feed.admit(&command);
+                    let entry = as_entry(&command, &admission);
                     if let Err(why) = state.apply(&entry) {
                         return ServiceError::Apply { at: command.at, why: why.to_string() };
                     }
+                    let plan = states.plan.service.iter().filter(|_| !entry.payload.is_empty());
+                    plan.for_each(|it| feed.remember(&command, (it.last_output)(&state)));
                     states.compare(&readable(entry), &state, &origin);
                 }
             }
@@ -193,15 +217,16 @@ where
 }
 
 /// Its `end` lies within the real entry, and no other command has the same.
-fn as_entry(command: &Command<()>) -> Entry {
+fn as_entry(command: &Command<()>, admission: &Admission) -> Entry {
+    let is_repeat = admission.first_output.is_some();
     Entry {
         offset: command.at,
         end: command.at + Length::new(u64::from(command.number) + 1),
         term: TermTag::new(1),
         writer: WriterId::NONE,
         sequence: Sequence::new(0),
-        time: None,
-        payload: command.bytes.clone(),
+        time: Some(admission.context.time).filter(|it| *it > UNIX_EPOCH),
+        payload: if is_repeat { Default::default() } else { command.bytes.clone() },
     }
 }
 

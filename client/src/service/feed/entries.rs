@@ -1,10 +1,12 @@
 //! Takes the log's entries and the notices of the replica's tasks.
 
+use bytes::Bytes;
 use loglog_proto::Offset;
 
 use super::{Feed, Halt, Notice};
 use crate::checkpoint::{Named, PIECE, Piece};
 use crate::error::Error;
+use crate::follower::LastEntry;
 use crate::read::Entry;
 use crate::service::error::ServiceError;
 use crate::service::format::{Batch, CommandId, Header, Note, Record};
@@ -71,6 +73,7 @@ impl<O> Feed<O> {
             Notice::Wish(wish, wisher) => self.take_wish(wish, wisher),
             Notice::NotAnnounced(why) => self.snapshots.refuse(&why),
             Notice::Saved => self.snapshots.note_saved(),
+            Notice::Digested(own, began) => self.note_digested(*own, began),
         }
     }
 
@@ -94,8 +97,16 @@ impl<O> Feed<O> {
             return Ok(());
         }
         self.at = entry.end;
+        let is_fence = match &record {
+            Record::Note { note: Note::Compare { snapshots }, .. } => *snapshots,
+            Record::Order(_) => entry.end == self.ledger.order_end(),
+            _ => false,
+        };
+        if let Some(memo) = self.memo.as_mut().filter(|_| is_fence) {
+            memo.note_fence(LastEntry::of(entry));
+        }
         match record {
-            Record::Commands(batch) => self.take_commands(entry.offset, batch, commands)?,
+            Record::Commands(batch) => self.take_commands(entry, batch, commands)?,
             Record::Claim { replica, after } => {
                 if self.turns.note_claim(entry.offset, after) && replica == self.shared.replica {
                     self.snapshots.note_turn();
@@ -110,10 +121,11 @@ impl<O> Feed<O> {
 
     fn take_commands(
         &mut self,
-        at: Offset,
-        Batch { id, version, knows_orders, commands }: Batch,
+        entry: &Entry,
+        Batch { id, version, knows_orders, stamp, commands }: Batch,
         to: &mut Vec<Command<O>>,
     ) -> Result<(), ServiceError> {
+        let at = entry.offset;
         self.existed_at.get_or_insert(at);
         if version > self.shared.version {
             return Err(ServiceError::Outdated { own: self.shared.version, current: version });
@@ -121,18 +133,32 @@ impl<O> Feed<O> {
             // It came too late, and its proposer has stopped without an output.
             return Ok(());
         }
-        let is_own = id.replica == self.shared.replica;
+        match &mut self.memo {
+            Some(memo) => memo.note_commands(LastEntry::of(entry)),
+            None if stamp.is_some() => {
+                let why = "it is of a timed service, and this program's is not timed".to_owned();
+                return Err(ServiceError::Decode { at, why });
+            }
+            None => {}
+        }
+        let (is_own, mut stamp) = (id.replica == self.shared.replica, stamp.unwrap_or_default());
+        self.has_proposed_last = is_own;
         if !is_own && knows_orders {
             self.snapshots.note_peer(id.replica);
         }
         let callers = is_own.then(|| self.shared.proposals.take_committed(id.number));
         let mut callers = callers.into_iter().flatten();
-        let all = commands.map(|(position, bytes)| Command {
+        let is_wake_up = commands.is_none();
+        let all = commands.into_iter().flatten().map(|(position, bytes)| (position.number, bytes));
+        let all = all.chain(is_wake_up.then(|| (0, Bytes::new()))).map(|(number, bytes)| Command {
             at,
-            number: position.number,
+            number,
             bytes,
             is_own,
             is_of_older_release: !knows_orders,
+            is_wake_up,
+            stamp_ms: stamp.time_ms,
+            id: stamp.ids.remove(&number),
             caller: callers.next(),
         });
         let skips = self.ledger.skips();

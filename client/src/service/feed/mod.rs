@@ -7,8 +7,11 @@
 //! commands before it. The **replay** then takes the commands up to the ledger's end, and from
 //! there on the two go together.
 
+mod background;
 mod entries;
+pub(super) mod resume;
 mod start;
+mod timed;
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -19,22 +22,29 @@ use loglog_proto::Offset;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Sleep, sleep_until};
 
+pub use self::background::Comparer;
 use self::start::Start;
+pub use self::timed::Admission;
 use super::checker::Checker;
 use super::digest::Digest;
 use super::error::ServiceError;
+use super::folder::Folder;
 use super::format::{CommandId, Digests, Note, Stop, encode_claim};
 use super::health::unknown_field;
 use super::keeper::{Save, Wisher};
 use super::ledger::Ledger;
 use super::link::Shared;
+use super::memo::Memo;
 use super::saved::SavedState;
 use super::snapshots::{Saver, Snapshots};
 use super::steps::Step;
-use super::turns::Turns;
+use super::turns::{RENEWAL_INTERVAL, Turns};
 use crate::checkpoint::{Checkpoint, Owners};
 use crate::follower::Follower;
 use crate::read::Entry;
+
+/// A store takes no further digest beside so many. The second lets it answer for a snapshot.
+const OPEN_DIGESTS_MAX: u32 = 2;
 
 /// What callers and tasks tell the feed.
 pub(super) enum Notice {
@@ -46,6 +56,8 @@ pub(super) enum Notice {
     /// The note that announces a snapshot may not be in the log.
     NotAnnounced(ServiceError),
     Saved,
+    /// The digest of a view is ready, which was asked for at that time.
+    Digested(Box<Digests>, Instant),
 }
 
 /// Why a caller wants a snapshot.
@@ -96,6 +108,18 @@ pub struct Feed<O> {
     /// Who closes the replica, and waits until its last digests are in the log.
     closer: Option<Wisher>,
     timer: Pin<Box<Sleep>>,
+    /// Only a timed service has one.
+    memo: Option<Memo>,
+    /// The time of the state's first timer.
+    timer_ms: Option<u64>,
+    /// Whether the last commands are this replica's.
+    has_proposed_last: bool,
+    /// Only a service on disk has one.
+    folder: Option<Folder>,
+    /// The digests of views that are still being taken.
+    open_digests: u32,
+    /// When the claim to the snapshot of a view is next renewed.
+    renew_at: Option<Instant>,
 }
 
 impl<O> fmt::Debug for Feed<O> {
@@ -107,22 +131,30 @@ impl<O> fmt::Debug for Feed<O> {
 impl<O> Drop for Feed<O> {
     fn drop(&mut self) {
         self.stop(ServiceError::Closed);
+        self.folder.iter().for_each(Folder::close);
     }
 }
 
 impl<O> Feed<O> {
     pub(super) fn new(
         shared: Arc<Shared<O>>,
-        notices: mpsc::UnboundedReceiver<Notice>,
-        saves: mpsc::UnboundedSender<Save>,
+        (notices, saves): (mpsc::UnboundedReceiver<Notice>, mpsc::UnboundedSender<Save>),
+        folder: Option<Folder>,
+        stored: Option<Memo>,
     ) -> Self {
         Self {
+            memo: None,
+            timer_ms: None,
+            has_proposed_last: false,
+            folder,
+            open_digests: 0,
+            renew_at: None,
             turns: Turns::new(shared.options.snapshot_every),
             checker: Checker::new(shared.replica, Offset::ZERO),
             shared,
             notices,
             saves,
-            start: Start::default(),
+            start: Start::with(stored),
             follower: None,
             entries: VecDeque::new(),
             ledger: Ledger::new(Checkpoint { at: Offset::ZERO, first: Offset::ZERO }, 0, 0),
@@ -149,6 +181,10 @@ impl<O> Feed<O> {
     pub async fn next(&mut self) -> Result<Step<O>, ServiceError> {
         let shared = Arc::clone(&self.shared);
         let step = shared.log.hub().runtime().within(shared.unless_stopped(self.step())).await;
+        if let (Err(ServiceError::RulesChanged { .. }), Some(folder)) = (&step, &self.folder) {
+            // The store has the other results by now, and a restart would not meet them again.
+            folder.forget_current();
+        }
         step.inspect_err(|why| shared.stop(why.clone()))
     }
 
@@ -189,7 +225,12 @@ impl<O> Feed<O> {
     #[must_use]
     pub fn save(&mut self, state: Option<Digest>) -> Saver {
         self.compare(state);
-        let (saver, save) = self.snapshots.begin(self.at, self.owners.clone());
+        self.begin_saving(true)
+    }
+
+    fn begin_saving(&mut self, has_digest: bool) -> Saver {
+        let memo = self.memo.as_ref().map(Memo::encode).unwrap_or_default();
+        let (saver, save) = self.snapshots.begin((self.at, memo), self.owners.clone(), has_digest);
         // Without the keeper the replica has stopped.
         drop(self.saves.send(save));
         saver
@@ -244,11 +285,20 @@ impl<O> Feed<O> {
 
     /// What must be done before the next entry, once all commands so far are applied.
     fn ask_owner(&mut self) -> Result<Option<Step<O>>, ServiceError> {
+        if let Some(memo) = self.memo.as_mut().filter(|_| self.folder.is_some()) {
+            memo.set_difference(self.ledger.comparison().difference().is_some());
+            if !memo.is_stored() {
+                return Ok(Some(Step::Apply(Vec::new())));
+            }
+        }
         if let Some(Halt { is_replayed, saves }) = self.halt {
             let obstacle = self.obstacle();
             obstacle.iter().filter(|_| saves).for_each(|why| self.snapshots.refuse(why));
             let wants_state = match is_replayed {
+                // The start of a store would wait for all of it to be read.
+                true if self.folder.is_some() => false,
                 true => self.checker.wants_state(self.at, self.ledger.comparison()),
+                false if self.open_digests >= OPEN_DIGESTS_MAX => false,
                 false => self.ledger.comparison().difference().is_none(),
             };
             if saves && obstacle.is_none() {
@@ -301,6 +351,7 @@ impl<O> Feed<O> {
             return;
         }
         shared.progress.advance(at);
+        self.publish_timer();
         if std::mem::take(&mut self.has_changed) {
             shared.changes.send_modify(|changes| *changes += 1);
         }
@@ -358,6 +409,7 @@ impl<O> Feed<O> {
     fn take_wish(&mut self, wish: Wish, wisher: Wisher) {
         let is_needless = match wish {
             Wish::Now => false,
+            Wish::IfOverdue if self.folder.is_some() => true,
             Wish::IfOverdue => !self.turns.is_overdue() || self.obstacle().is_some(),
             Wish::AtClose => self.ledger.is_settled(),
         };
@@ -379,7 +431,9 @@ impl<O> Feed<O> {
             let is_urgent = self.ledger.wants_snapshot()
                 || (self.turns.is_handing_over() && !self.ledger.is_settled());
             let claim_at = self.turns.claim_at(is_urgent).filter(|_| self.snapshots.is_idle());
-            let due = claim_at.into_iter().chain(self.checker.due()).min()?;
+            let claim_at = claim_at.or(self.renew_at.filter(|_| self.snapshots.is_saving()));
+            let compare_at = self.checker.due().filter(|_| self.open_digests == 0);
+            let due = claim_at.into_iter().chain(compare_at).min()?;
             if self.is_replaying || self.follower.is_none() || self.obstacle().is_some() {
                 return None;
             } else if due > Instant::now() {
@@ -390,6 +444,7 @@ impl<O> Feed<O> {
                 let claim =
                     encode_claim(&self.shared.hold, self.shared.replica, self.turns.claim());
                 self.shared.post(claim, |_, _| {});
+                self.renew_at = self.renew_at.map(|_| Instant::now() + RENEWAL_INTERVAL);
             } else {
                 self.checker.postpone();
                 self.tell(&Note::Compare { snapshots: false });

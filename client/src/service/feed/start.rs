@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use loglog_proto::Offset;
 use tokio::time::sleep;
 
@@ -14,9 +15,10 @@ use crate::read::Entry;
 use crate::service::checker::Checker;
 use crate::service::error::ServiceError;
 use crate::service::format::{Header, Order, Record};
-use crate::service::keeper;
+use crate::service::keeper::{self, Loaded};
 use crate::service::ledger::Ledger;
 use crate::service::link::Shared;
+use crate::service::memo::Memo;
 use crate::service::saved::SavedState;
 use crate::service::standby::Standby;
 use crate::service::steps::Step;
@@ -34,9 +36,17 @@ pub(super) struct Start {
     has_served: bool,
     standby: Standby,
     migrated: Option<Result<SavedState, String>>,
+    /// Of the snapshot that is being migrated.
+    migrated_memo: Bytes,
+    /// Of the store in the folder, until the replica has gone on with it or has given it up.
+    pub(super) stored: Option<Memo>,
 }
 
 impl Start {
+    pub(super) fn with(stored: Option<Memo>) -> Self {
+        Self { stored, ..Self::default() }
+    }
+
     pub(super) const fn note_order(&mut self) {
         (self.has_ledger, self.is_at_order) = (true, true);
     }
@@ -88,6 +98,7 @@ impl<O> Feed<O> {
         }
         if !self.start.has_ledger {
             self.ledger = Ledger::begin(log, hold).await?;
+            self.judge_store().await?;
             let mut standby = (self.ledger.version() < *version).then_some(&mut self.start.standby);
             let note = |_: &Entry, record: &Record, _| {
                 standby.iter_mut().for_each(|it| it.note_presence(record));
@@ -107,24 +118,43 @@ impl<O> Feed<O> {
             shared.stop_with_void_proposals(outdated.clone(), self.start.is_at_order);
             return Err(outdated);
         } else if current < *version {
-            let (_, state) = keeper::load(log, hold, base.checkpoint).await?;
-            return Ok(Some(Step::Migrate(current, state)));
+            let old = keeper::load(log, hold, base.checkpoint, self.folder.as_ref()).await?;
+            self.start.migrated_memo = if shared.clock.is_some() { old.memo } else { Bytes::new() };
+            return Ok(Some(Step::Migrate(current, old.state)));
         }
         self.read_from_base().await
     }
 
     /// Begins at the ledger's base, unless the state is at least as new.
     async fn read_from_base(&mut self) -> Result<Option<Step<O>>, ServiceError> {
-        let Shared { log, hold, health, replica, own, progress, .. } = &*self.shared;
+        let Shared { log, hold, health, replica, own, progress, clock, .. } = &*self.shared;
         let (base, order_end) = (self.ledger.base(), self.ledger.order_end());
-        if self.ledger.has_lost_base() {
+        let stored = self.start.stored.take().and_then(|it| Some((it.position().last()?.end, it)));
+        let mut loaded = None;
+        if let Some((at, memo)) = stored.filter(|(at, _)| *at >= order_end) {
+            health.begin_loading(at, false);
+            self.turns.resume(base.bytes, at - base.at.min(at));
+            (self.at, self.memo, self.checker) = (at, Some(memo), Checker::new(*replica, at));
+            (self.start.began_at, self.existed_at) = (Some(at), Some(at));
+            self.start.obeyed = order_end;
+        } else if self.ledger.has_lost_base() {
             let why = "a trim has removed it during a rebuild: order another one".to_owned();
             return Err(ServiceError::Restore { at: base.checkpoint.first, why });
-        }
-        let mut loaded = None;
-        if base.at > self.at || order_end > self.start.obeyed {
+        } else if base.at > self.at || order_end > self.start.obeyed {
             health.begin_loading(base.at, !self.start.is_at_order);
-            loaded = Some(keeper::load(log, hold, base.checkpoint).await?);
+            let cluster = log.cluster().await?.get();
+            let Loaded { header, memo, state } =
+                keeper::load(log, hold, base.checkpoint, self.folder.as_ref()).await?;
+            if clock.is_some() {
+                let memo = Memo::decode(memo);
+                let mut memo = memo.ok_or_else(|| keeper::of_later_release(base.checkpoint))?;
+                memo.begin_at(base.at, hold, cluster);
+                self.memo = Some(memo);
+            } else if !memo.is_empty() {
+                let why = "it is of a timed service, and this program's is not timed".to_owned();
+                return Err(ServiceError::Restore { at: base.checkpoint.first, why });
+            }
+            loaded = Some((header, state));
         }
         let at = if loaded.is_some() { base.at } else { self.at };
         self.follower = Some(Follower::new(log.clone(), Arc::clone(own), at));
@@ -151,7 +181,8 @@ impl<O> Feed<O> {
         let Shared { log, hold, version, .. } = &*self.shared;
         let (version, from) = (*version, self.ledger.version());
         let state = migrated.map_err(|why| ServiceError::Migration { from, why })?;
-        let header = Header { is_first: false, version };
+        let (header, state) =
+            (Header::new(false, version), (self.start.migrated_memo.clone(), state));
         let written = keeper::write(log, hold, Offset::ZERO, header, state).await?;
         let order = Order {
             version,

@@ -1,5 +1,7 @@
 mod differences;
 mod orders;
+mod stores;
+mod timed;
 mod versions;
 
 use std::collections::BTreeMap;
@@ -14,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout};
 
 use super::format::{BatchId, Header, Record, encode_claim, encode_commands};
-use super::untyped::{Link, SavedState, Step, commands_in};
+use super::untyped::{Kind, Link, SavedState, Step, commands_in};
 use super::*;
 use crate::checkpoint::{self, Named, Owners, Piece, Trimmer};
 use crate::{Client, Entry, HeldCursor, MemoryLog, PackBuilder};
@@ -188,7 +190,9 @@ async fn a_read_waits_for_the_commands_before_it_and_passes_internal_entries() {
     let log = MemoryLog::new();
     let list = open(log.client(), often()).await;
     let (link, mut feed) =
-        Link::<()>::open(log.client(), "list", 0, SavedState::default(), often()).await.unwrap();
+        Link::<()>::open(log.client(), "list", (0, Kind::Plain), SavedState::default(), often())
+            .await
+            .unwrap();
     assert!(matches!(feed.next().await, Ok(Step::Restore(..))));
     list.propose(push("a")).await.unwrap();
     log.set_cursor("reader", Offset::ZERO).await.unwrap();
@@ -282,9 +286,11 @@ async fn another_programs_snapshot_or_command_is_an_error() {
     let opened = Replicated::open(log.client(), "list", List::default()).await;
     assert!(matches!(opened, Err(ServiceError::Restore { .. })), "{opened:?}");
     let (link, _feed) =
-        Link::<()>::open(log.client(), "list", 0, SavedState::default(), often()).await.unwrap();
+        Link::<()>::open(log.client(), "list", (0, Kind::Plain), SavedState::default(), often())
+            .await
+            .unwrap();
     let text = rmp_serde::to_vec("text").unwrap();
-    assert_eq!(link.propose(text.into()).await.unwrap_err().effect, Effect::Unknown);
+    assert_eq!(link.propose(text.into(), None).await.unwrap_err().effect, Effect::Unknown);
     assert!(matches!(count.stopped().await, ServiceError::Decode { .. }));
 
     let end = log.client().end().await.unwrap();
@@ -352,10 +358,12 @@ async fn an_outdated_replica_takes_the_snapshot_and_says_whose_output_is_lost() 
     let list = open(log.client(), often().trim(true)).await;
     let patient = often().timeout(None);
     let (link, mut feed) =
-        Link::<()>::open(log.client(), "list", 0, SavedState::default(), patient).await.unwrap();
+        Link::<()>::open(log.client(), "list", (0, Kind::Plain), SavedState::default(), patient)
+            .await
+            .unwrap();
     assert!(matches!(feed.next().await, Ok(Step::Restore(..))));
     assert!(matches!(feed.next().await, Ok(Step::Reveal)));
-    let mut proposal = Box::pin(link.propose(rmp_serde::to_vec(&push("a")).unwrap().into()));
+    let mut proposal = Box::pin(link.propose(rmp_serde::to_vec(&push("a")).unwrap().into(), None));
     assert!(timeout(Duration::from_secs(1), &mut proposal).await.is_err());
     churn(&list).await;
     list.propose(push("b")).await.unwrap();
@@ -456,7 +464,7 @@ async fn entries_have_the_documented_bytes() {
     list.propose(push("a")).await.unwrap();
     let [snapshot, runs, commands] = &entries(log.client()).await[..] else { panic!("not three") };
     assert_eq!(Piece::of(snapshot, HOLD).unwrap().data, &b"\x01\x01\x90"[..]);
-    assert_eq!(Header { is_first: false, version: 7 }.encode(), b"\x02\x00\0\0\0\x07");
+    assert_eq!(Header::new(false, 7).encode(), b"\x02\x00\0\0\0\x07");
     let header = b"\xffLLserv\x01\x0dlist/snapshot";
     assert!(runs.payload.starts_with(&[&header[..], b"\x02"].concat()));
     assert!(runs.payload.ends_with(b"\xff\xff\xff\xff\xff\xff\xff\xff\xa4runs"));
@@ -466,7 +474,7 @@ async fn entries_have_the_documented_bytes() {
     let packed = pack.clone().finish();
     assert!(commands.payload.ends_with(&[b"\x40\0\0\0\0\0\0\x01", &packed[..]].concat()));
     let replica = &2_u64.to_be_bytes()[..];
-    let trimmed = encode_commands(HOLD, true, 7, BatchId { replica: 2, number: 3 }, pack);
+    let trimmed = encode_commands(HOLD, true, 7, BatchId { replica: 2, number: 3 }, (None, pack));
     let number_and_version = b"\xc0\0\0\0\0\0\0\x03\0\0\0\x07";
     assert_eq!(trimmed, [&header[..], b"\x01", replica, number_and_version, &packed].concat());
     let claim = [&header[..], b"\x02", replica, &3_u64.to_be_bytes()].concat();

@@ -116,7 +116,13 @@ async fn a_failed_migration_leaves_the_old_version_counting() {
 fn command(version: u32, count: u8) -> bytes::Bytes {
     let mut pack = PackBuilder::new();
     pack.push(&[count]).unwrap();
-    encode_commands("shop/snapshot", false, version, BatchId { replica: 7, number: 1 }, pack)
+    encode_commands(
+        "shop/snapshot",
+        false,
+        version,
+        BatchId { replica: 7, number: 1 },
+        (None, pack),
+    )
 }
 
 #[tokio::test(start_paused = true)]
@@ -124,7 +130,9 @@ async fn a_command_voids_the_order_behind_it_and_an_order_the_old_command_behind
     let log = MemoryLog::new();
     shop::<1, 6>(&log).await.unwrap().close().await.unwrap();
     let (_link, mut feed) =
-        Link::<()>::open(log.client(), "shop", 2, SavedState::default(), often()).await.unwrap();
+        Link::<()>::open(log.client(), "shop", (2, Kind::Plain), SavedState::default(), often())
+            .await
+            .unwrap();
     let Ok(Step::Migrate(1, state)) = feed.next().await else { panic!("no migration") };
     log.client().as_service().append(command(1, 6)).await.unwrap();
     feed.migrate(Ok(state));

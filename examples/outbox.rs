@@ -1,0 +1,136 @@
+//! Effects on the outside: a shop sends a mail for each order, although its workers stall and die.
+//!
+//! ```sh
+//! cargo run --example outbox                      # three nodes in this program
+//! cargo run --example outbox 127.0.0.1:19194      # or nodes that run already
+//! ```
+//!
+//! `apply` only puts a message into the outbox. One worker at a time has the turn to send them. A
+//! message is sent at least once, so its receiver drops repeats by its number. The receiver also
+//! refuses a worker whose token is older than one that it has seen. `outbox.py` is the same in Python.
+
+mod common;
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::time::{Duration, SystemTime};
+
+use common::{Failure, Logs};
+use loglog::service::Context;
+use loglog::{ApplyError, Replicated, Timed, TimedService};
+use serde::{Deserialize, Serialize};
+
+/// A worker loses its turn if it takes longer for one message.
+const TURN_TIME: Duration = Duration::from_secs(1);
+
+#[derive(Default, Serialize, Deserialize)]
+struct Shop {
+    orders: u64,
+    /// The messages that are not known to be sent, by their numbers.
+    outbox: BTreeMap<u64, String>,
+    /// The token of the last turn, which is higher for each.
+    token: u64,
+    turn_ends: Option<SystemTime>,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Command {
+    Order(String),
+    TakeTurn,
+    Sent { token: u64, number: u64 },
+}
+
+/// What the worker with this token is to send next.
+#[derive(Serialize, Deserialize)]
+struct Letter {
+    token: u64,
+    number: u64,
+    text: String,
+}
+
+impl TimedService for Shop {
+    type Command = Command;
+    type Output = Option<Letter>;
+
+    fn apply(&mut self, command: Command, context: &Context) -> Result<Self::Output, ApplyError> {
+        match command {
+            Command::Order(product) => {
+                self.orders += 1;
+                self.outbox.insert(self.orders, format!("thank you for ordering {product}"));
+                return Ok(None);
+            }
+            Command::TakeTurn if self.turn_ends.is_none() => self.token += 1,
+            Command::TakeTurn => return Ok(None),
+            Command::Sent { token, number } => {
+                self.outbox.remove(&number);
+                if token != self.token {
+                    return Ok(None);
+                }
+            }
+        }
+        let next = self.outbox.first_key_value();
+        self.turn_ends = next.map(|_| context.time + TURN_TIME);
+        Ok(next.map(|(&number, text)| Letter { token: self.token, number, text: text.clone() }))
+    }
+
+    fn wake_at(&self) -> Option<SystemTime> {
+        self.turn_ends
+    }
+
+    fn wake(&mut self, _: &Context) -> Result<(), ApplyError> {
+        self.turn_ends = None;
+        Ok(())
+    }
+}
+
+/// The outside: the newest token and the last number that it has seen.
+#[derive(Default)]
+struct Mailer(Mutex<(u64, u64)>);
+
+impl Mailer {
+    fn send(&self, Letter { token, number, text }: &Letter) -> bool {
+        let seen = &mut *self.0.lock().expect("nobody panics");
+        if *token < seen.0 {
+            println!("mail {number} is refused, its token is too old");
+            return false;
+        }
+        println!("mail {number} {}", if *number > seen.1 { text } else { "is a repeat" });
+        *seen = (*token, seen.1.max(*number));
+        true
+    }
+}
+
+/// Works the outbox off, for ever.
+async fn work(shop: &Replicated<Timed<Shop>>, mailer: &Mailer) -> Result<(), Failure> {
+    loop {
+        shop.wait_until(|it| it.turn_ends.is_none() && !it.outbox.is_empty()).await?;
+        let mut next = shop.propose(Command::TakeTurn).await?;
+        while let Some(Letter { token, number, .. }) = next.filter(|it| mailer.send(it)) {
+            next = shop.propose(Command::Sent { token, number }).await?;
+        }
+    }
+}
+
+#[tokio::main]
+async fn main() -> Result<(), Failure> {
+    let (logs, mailer) = (Logs::open().await?, Mailer::default());
+    let open =
+        async |at: usize| Replicated::open(&logs.clients[at], "shop", Timed(Shop::default())).await;
+    let (one, two, three) = (open(0).await?, open(1).await?, open(2).await?);
+    for product in ["tea", "milk", "honey"] {
+        one.propose(Command::Order(product.to_owned())).await?;
+    }
+    let letter = one.propose(Command::TakeTurn).await?.ok_or("another worker has the turn")?;
+    mailer.send(&letter);
+    println!("worker 1 stalls before it says so");
+    tokio::select! {
+        ended = work(&two, &mailer) => ended?,
+        ended = work(&three, &mailer) => ended?,
+        emptied = one.wait_until(|shop| shop.outbox.is_empty()) => emptied?,
+    }
+    println!("worker 1 goes on");
+    mailer.send(&letter);
+    logs.close().await?;
+    println!("done");
+    Ok(())
+}
