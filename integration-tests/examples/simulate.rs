@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 use loglog_integration_tests::storm::{
-    Counts, Detail, Fault, Options, Report, Verdict, run, run_replicated, run_services,
+    Counts, Detail, Fault, Options, Report, Verdict, run, run_replicated, run_services, run_stored,
     run_versions,
 };
 use parking_lot::Mutex;
@@ -49,6 +49,9 @@ struct Args {
     /// Runs the storm in which three versions of a service are rolled out and back.
     #[arg(long, conflicts_with_all = ["nodes", "dial", "only", "shrink", "services", "replicated"])]
     versions: bool,
+    /// Runs the storm of a service on disk, with timers, wrong clocks and repeated requests.
+    #[arg(long, conflicts_with_all = ["nodes", "dial", "only", "shrink", "services", "replicated", "versions"])]
+    stored: bool,
     /// Fails if fewer hours than these count.
     #[arg(long, default_value_t = 0.0)]
     at_least: f64,
@@ -158,6 +161,7 @@ fn main() -> ExitCode {
                         (true, _) => (run_services(&options), Some("--services")),
                         (_, true) => (run_replicated(&options), Some("--replicated")),
                         _ if args.versions => (run_versions(&options), Some("--versions")),
+                        _ if args.stored => (run_stored(&options), Some("--stored")),
                         _ => (run(&options), None),
                     };
                     let mut total = total.lock();

@@ -44,7 +44,7 @@ use self::dials::Dials;
 pub use self::dials::{Counts, Fault};
 use self::disk::GROUP;
 use self::promises::Promises;
-pub use self::replicated::run_replicated;
+pub use self::replicated::{run_replicated, run_stored};
 pub use self::services::run_services;
 pub use self::state::Report;
 use self::state::{Operator, Storm};

@@ -1,7 +1,9 @@
 //! A replicated key-value service, while its programs and nodes crash, lines are cut, members are
 //! replaced, and both the service and an operator trim. Its history must be linearizable.
 
+mod disk;
 mod history;
+mod stored;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -17,6 +19,7 @@ use rand::rngs::StdRng;
 use tokio::time::{Instant, sleep, timeout};
 
 use self::history::{Command, History, KEYS, Store};
+pub use self::stored::run_stored;
 use super::trio::{self, NODES};
 use super::{Counts, Fault, Options, Report, Verdict};
 

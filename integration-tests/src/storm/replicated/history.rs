@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 pub(super) const KEYS: u8 = 3;
 
 /// A value is the number of the command that has written it.
-type Value = Option<usize>;
+pub(super) type Value = Option<usize>;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Store {
