@@ -129,6 +129,12 @@ pub(super) async fn write(
     while let Some(chunk) = state.with(SavedState::pop).await.map_err(spool_failed)? {
         writer.write(&chunk).await?;
     }
+    // To close a large file without a name takes as long as to delete it.
+    let close = |state: &mut SavedState| {
+        *state = SavedState::default();
+        Ok(())
+    };
+    state.with(close).await.map_err(spool_failed)?;
     Ok(HeldCursor::new(hold, at, writer.finish().await?.first, bytes))
 }
 

@@ -2,6 +2,7 @@
 //! result, and reads nothing but its arguments.
 
 mod etcd;
+mod web;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,12 +17,14 @@ use serde_json::json;
 use tokio::task::JoinSet;
 
 use self::etcd::Etcd;
+use self::web::Web;
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
 const KEYS: u64 = 10_000;
 const VALUE_BYTES: usize = 100;
 const FILL_VALUE_BYTES: usize = 1000;
+const DISK_VALUE_BYTES: usize = 16_000;
 const WARM_UP: Duration = Duration::from_millis(300);
 
 #[derive(Parser)]
@@ -30,6 +33,8 @@ enum Args {
     Load { load: Load, endpoints: String, callers: usize, seconds: f64 },
     /// Fills the example `key_value`, and then measures the pause that a snapshot causes here.
     Fill { endpoints: String, megabytes: u64 },
+    /// Fills the example `database` over HTTP, from so many megabytes up to so many.
+    FillDisk { address: String, from: u64, to: u64 },
 }
 
 #[derive(Clone, Copy, clap::ValueEnum)]
@@ -38,6 +43,7 @@ enum Load {
     Propose,
     Put,
     Read,
+    DiskPut,
     EtcdPut,
     EtcdRead,
 }
@@ -81,6 +87,7 @@ enum Target {
     Propose(Replicated<ByteCount>),
     Put(Replicated<Pairs>, usize),
     Read(Replicated<Pairs>),
+    DiskPut(Web, usize),
     EtcdPut(Etcd),
     EtcdRead(Etcd),
 }
@@ -98,6 +105,7 @@ impl Target {
             Self::Put(pairs, bytes) => {
                 return Ok(pairs.propose(Command::Set { key, value: value(*bytes) }).await?);
             }
+            Self::DiskPut(web, bytes) => return web.put(&key, &value(*bytes)).await,
             Self::EtcdPut(etcd) => return etcd.put(&key, &value(VALUE_BYTES)).await,
             Self::Read(pairs) => pairs.read(|it| it.0.get(&key).cloned()).await?.is_some(),
             Self::EtcdRead(etcd) => etcd.get(&key).await?.len() > VALUE_BYTES,
@@ -107,7 +115,11 @@ impl Target {
 
     /// Calls it once for each number, from many callers.
     async fn fill(&self, count: u64) -> Result<(), Failure> {
-        let (next, mut callers) = (Arc::new(AtomicU64::new(0)), JoinSet::new());
+        self.fill_from(0, count).await
+    }
+
+    async fn fill_from(&self, first: u64, count: u64) -> Result<(), Failure> {
+        let (next, mut callers) = (Arc::new(AtomicU64::new(first)), JoinSet::new());
         for _ in 0..256 {
             let (target, next) = (self.clone(), Arc::clone(&next));
             callers.spawn(async move {
@@ -163,6 +175,7 @@ async fn target(load: Load, endpoints: &str) -> Result<Target, Failure> {
             Target::Put(pairs.clone(), VALUE_BYTES).fill(KEYS).await?;
             Target::Read(pairs)
         }
+        Load::DiskPut => Target::DiskPut(Web::new(endpoints), VALUE_BYTES),
         Load::EtcdPut => Target::EtcdPut(Etcd::connect(endpoints).await?),
         Load::EtcdRead => {
             let etcd = Etcd::connect(endpoints).await?;
@@ -206,6 +219,10 @@ async fn main() -> Result<(), Failure> {
             let all = target.measure(callers, Duration::try_from_secs_f64(seconds)?).await?;
             println!("{}", json!({ "per_s": all.len() as f64 / seconds, "p50_us": all.at(0.5) }));
             Ok(())
+        }
+        Args::FillDisk { address, from, to } => {
+            let [from, to] = [from, to].map(|it| it * 1_000_000 / DISK_VALUE_BYTES as u64);
+            Target::DiskPut(Web::new(&address), DISK_VALUE_BYTES).fill_from(from, to).await
         }
         Args::Fill { endpoints, megabytes } => fill(&endpoints, megabytes).await,
     }
