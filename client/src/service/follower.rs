@@ -10,7 +10,7 @@ use super::digest::Digest;
 use super::error::ServiceError;
 use super::feed::{Admission, Feed};
 use super::saved::SavedState;
-use super::steps::{Command, Step};
+use super::steps::{Command, Step, answer_all};
 use super::timed::Context;
 use super::values::{self, caught, encode_state, read_back, state_digest};
 use crate::state_machine::ApplyError;
@@ -54,6 +54,7 @@ impl<S: Service> Follower<S> {
                     self.twin.as_mut(),
                     &mut commands,
                 );
+                answer_all(&mut commands);
                 if commands.len() >= LONG_STEP {
                     tokio::task::yield_now().await;
                 }
@@ -120,16 +121,20 @@ impl<S: Service> Follower<S> {
 }
 
 /// `None` if a command has stopped the replica. Call it under the state's lock, since the state may
-/// then have half of that command.
+/// then have half of that command. The caller gives the outputs with [`answer_all`].
 pub(super) fn apply_all<S: Service>(
     feed: &mut Feed<S::Output>,
     state: &mut S,
     mut twin: Option<&mut S>,
     commands: &mut [Command<S::Output>],
 ) -> Option<()> {
-    for command in commands {
-        let applied = apply(feed, state, twin.as_deref_mut(), command);
-        applied.map_err(|why| feed.stop_at(command.number, why)).ok()?;
+    for next in 0..commands.len() {
+        if let Err(why) = apply(feed, state, twin.as_deref_mut(), &mut commands[next]) {
+            // A stop ends the wait of every proposer that has no answer yet.
+            answer_all(commands);
+            feed.stop_at(commands[next].number, why);
+            return None;
+        }
     }
     feed.set_timer(values::first_timer(state));
     Some(())
@@ -169,7 +174,7 @@ fn apply<S: Service>(
     feed.remember(command, &kept.unwrap_or_default());
     let on_twin = |twin| try_on_twin(twin, state, &context, Some((bytes, digest)));
     twin.map_or(Ok(()), on_twin).map_err(failed)?;
-    command.answer(output);
+    command.output = Some(output);
     Ok(())
 }
 

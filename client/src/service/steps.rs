@@ -50,6 +50,17 @@ pub struct Command<O> {
     pub(super) stamp_ms: u64,
     pub(super) id: Option<String>,
     pub(super) caller: Option<Caller<O>>,
+    /// It waits for [`answer_all`].
+    pub(super) output: Option<O>,
+}
+
+/// Gives their outputs to the proposers of the commands that were applied.
+pub(super) fn answer_all<O>(commands: &mut [Command<O>]) {
+    for command in commands {
+        if let Some(output) = command.output.take() {
+            command.answer(output);
+        }
+    }
 }
 
 impl<O> Command<O> {

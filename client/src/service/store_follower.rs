@@ -14,7 +14,7 @@ use super::folder::Folder;
 use super::follower::{apply_all, write};
 use super::link::Kind;
 use super::saved::SavedState;
-use super::steps::{Command, Step};
+use super::steps::{Command, Step, answer_all};
 use super::store::{OnDisk, Store, Stored, View};
 use super::timed::Timed;
 use super::values::caught;
@@ -133,9 +133,14 @@ impl<S: Store> StoreFollower<S> {
     /// Ends when the replica stops.
     pub(super) async fn run(mut self) {
         while let Ok(step) = self.feed.next().await {
-            let done = machine::blocking(move || (self.carry_out(step), self)).await;
-            let Some((job, follower)) = done else { return };
+            let mut applied = Vec::new();
+            let carry_out = move || (self.carry_out(step, &mut applied), applied, self);
+            let done = machine::blocking(carry_out).await;
+            let Some((job, mut applied, follower)) = done else { return };
             self = follower;
+            // From the runtime, so that the proposers wake together. A server can then send their
+            // answers in one write, and none of them waits for the store's lock.
+            answer_all(&mut applied);
             if let Some(job) = job {
                 machine::spawn(machine::blocking(job));
             }
@@ -144,10 +149,17 @@ impl<S: Store> StoreFollower<S> {
     }
 
     /// Returns what is to go on in the background.
-    fn carry_out(&mut self, step: Step<S::Output>) -> Option<Job> {
+    fn carry_out(
+        &mut self,
+        step: Step<S::Output>,
+        applied: &mut Vec<Command<S::Output>>,
+    ) -> Option<Job> {
         let folder = self.folder.clone();
         match step {
-            Step::Apply(mut commands) => self.apply(&mut commands),
+            Step::Apply(commands) => {
+                *applied = commands;
+                self.apply(applied);
+            }
             Step::Restore(at, saved) => {
                 if let Err(why) = self.restore(saved) {
                     self.feed.stop(ServiceError::Restore { at, why });
@@ -183,7 +195,6 @@ impl<S: Store> StoreFollower<S> {
 
     fn apply(&mut self, commands: &mut [Command<S::Output>]) {
         let Self { feed, shown, draft, .. } = self;
-        // Callers that have their outputs read only after the commit.
         let state = &mut *write(draft.as_ref().unwrap_or(&shown.0));
         let done = caught(|| state.0.store()?.begin()).and_then(|()| {
             match apply_all(feed, state, None, commands) {
@@ -191,7 +202,10 @@ impl<S: Store> StoreFollower<S> {
                 None => Ok(()),
             }
         });
-        done.unwrap_or_else(|why| feed.stop(failed(why)));
+        if let Err(why) = done {
+            answer_all(commands);
+            feed.stop(failed(why));
+        }
     }
 
     fn restore(&mut self, mut saved: SavedState) -> Result<(), String> {

@@ -160,6 +160,7 @@ impl<O> Feed<O> {
             stamp_ms: stamp.time_ms,
             id: stamp.ids.remove(&number),
             caller: callers.next(),
+            output: None,
         });
         let skips = self.ledger.skips();
         to.extend(all.filter(|it| !skips.contains(&CommandId { at, number: it.number })));
