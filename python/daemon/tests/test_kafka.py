@@ -1,0 +1,26 @@
+"""The first record with a real client of Kafka. `pytest -s` shows how long it took."""
+
+from __future__ import annotations
+
+import time
+from contextlib import closing
+
+import pytest
+from confluent_kafka import Consumer, Producer
+
+
+@pytest.mark.parametrize("fixture", ["loglogd", "loglog_cluster"])
+def test_a_group_gets_the_first_record(request: pytest.FixtureRequest, fixture: str) -> None:
+    began = time.monotonic()
+    servers = {"bootstrap.servers": request.getfixturevalue(fixture).kafka}
+    ready = time.monotonic() - began
+    producer = Producer(servers)
+    producer.produce("orders", b"apple")
+    assert producer.flush(60) == 0
+    group = {"group.id": "billing", "auto.offset.reset": "earliest"}
+    with closing(Consumer({**servers, **group})) as consumer:
+        consumer.subscribe(["orders"])
+        record = consumer.poll(60)
+        first = time.monotonic() - began
+        assert record is not None and record.value() == b"apple"
+    print(f"\n{fixture}: ready after {ready:.2f} s, first Kafka record after {first:.2f} s")
