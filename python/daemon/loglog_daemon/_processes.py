@@ -37,7 +37,7 @@ class Supervisor:
             # In a session of its own, it survives a signal to the tests' whole process group.
             self._process = subprocess.Popen(
                 [sys.executable, "-I", "-S", *script],
-                stdin=theirs,
+                stdin=theirs.fileno(),
                 stdout=subprocess.DEVNULL,
                 start_new_session=True,
             )

@@ -30,6 +30,9 @@ INHERITED = ("LD_LIBRARY_PATH", "RUST_BACKTRACE", "TZ")
 
 
 def environment(given: Mapping[str, str]) -> dict[str, str]:
+    for name, value in given.items():
+        if not isinstance(value, str):
+            raise TypeError(f"the variable {name} in `environment` must be a string, not {value!r}")
     return {**{name: os.environ[name] for name in INHERITED if name in os.environ}, **given}
 
 
@@ -55,6 +58,8 @@ def _toml(value: object) -> str:
         return "{" + ", ".join(f"{key} = {_toml(item)}" for key, item in value.items()) + "}"
     if isinstance(value, (list, tuple)):
         return "[" + ", ".join(map(_toml, value)) + "]"
+    if isinstance(value, os.PathLike):
+        value = _text(value)
     if isinstance(value, (str, int, float)):
         return json.dumps(value, ensure_ascii=False)
     raise TypeError(f"a setting cannot be {value!r}: use a string, number, bool, path or list")

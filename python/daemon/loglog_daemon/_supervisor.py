@@ -60,7 +60,7 @@ class Children:
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
-                preexec_fn=die_with_supervisor,
+                preexec_fn=die_with_supervisor,  # noqa: PLW1509 (this process has one thread)
             )
         return self._processes[node].pid
 
@@ -90,7 +90,7 @@ class Children:
 def serve(tests: socket.socket, parent: int, children: Children, signals: int) -> None:
     """Answers requests until the tests close the socket or die, or `signals` is readable."""
     while os.getppid() == parent:
-        readable, _, _ = select.select([tests, signals], [], [], PARENT_CHECK_SECONDS)
+        readable, _, _ = select.select([tests.fileno(), signals], [], [], PARENT_CHECK_SECONDS)
         if signals in readable:
             return
         if not readable:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from ._cluster import Cluster, Daemon
+
+MARKER = 'loglog(settings={"key": value}, environment={"NAME": "value"}, timeout=60)'
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -20,8 +22,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "loglog(settings={...}, environment={...}, timeout=60): the arguments of "
-        "loglog_daemon.Cluster for the fixtures loglogd and loglog_cluster",
+        f"{MARKER}: the arguments of loglog_daemon.Cluster for the fixtures loglogd and "
+        "loglog_cluster",
     )
     patch, logs = pytest.MonkeyPatch(), _Logs()
     config.add_cleanup(patch.undo)
@@ -50,10 +52,17 @@ def _arguments(request: pytest.FixtureRequest) -> dict[str, Any]:
     merged: dict[str, Any] = {}
     for marker in reversed(list(request.node.iter_markers("loglog"))):
         if marker.args:
-            raise TypeError("the marker `loglog` takes only keywords, as in loglog(settings={...})")
+            raise TypeError(f"the marker takes only keywords, as in {MARKER}")
         for name, value in marker.kwargs.items():
-            is_mapping = name in ("settings", "environment")
-            merged[name] = {**merged.get(name, {}), **value} if is_mapping else value
+            if name in ("settings", "environment") and isinstance(value, Mapping):
+                merged[name] = {**merged.get(name, {}), **value}
+            elif name == "timeout" and isinstance(value, (int, float)):
+                merged[name] = value
+            else:
+                raise TypeError(
+                    f"the marker cannot take {name}={value!r}: write {MARKER}, or start a "
+                    "loglog_daemon.Cluster in a fixture of your own"
+                )
     return merged
 
 

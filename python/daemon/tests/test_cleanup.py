@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from helpers import ask, processes_in, until
+
 from loglog_daemon import Cluster, DaemonError
 
 # It has a paused daemon, daemons from a thread that has ended, and a forked child that lives on.
@@ -75,7 +76,7 @@ def test_a_signal_to_pytest_leaves_nothing(
         command + options,
         start_new_session=True,
         # A shell lets its background jobs ignore this signal.
-        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509
     ) as victim:
         try:
             until("the inner test", (pytester.path / "waiting").exists)

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from helpers import ask
+
 from loglog_daemon import Cluster, Daemon, DaemonError
 
 pytestmark = pytest.mark.loglog(settings={"kafka.partitions": 2, "kafka.auto_create": False})
@@ -141,6 +142,21 @@ def test_a_failed_start_says_why_and_leaves_nothing(tmp_path: Path) -> None:
         Cluster(settings={"tls.dir": tmp_path})
     with pytest.raises(TypeError, match="None"):
         Cluster(settings={"kafka.partitions": None})
+    with pytest.raises(TypeError, match="PORT.*must be a string"):
+        Cluster(environment={"PORT": 9000})
+
+
+@pytest.mark.parametrize("arguments", ["{}", "size=5", "settings='a=1'", "timeout='1 s'"])
+def test_a_wrong_marker_shows_a_right_one(pytester: pytest.Pytester, arguments: str) -> None:
+    pytester.makepyfile(f"""
+        import pytest
+
+        @pytest.mark.loglog({arguments})
+        def test_marked(loglogd): pass
+    """)
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(errors=1)
+    result.stdout.fnmatch_lines(["E * TypeError: the marker * loglog(settings={*"])
 
 
 def test_only_a_failed_test_shows_the_logs(pytester: pytest.Pytester, options: list[str]) -> None:
