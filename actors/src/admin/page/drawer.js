@@ -3,7 +3,7 @@
 // Owns:   the dialog. Esc closes it, as it does every dialog, and the focus goes back to where it
 //         was.
 
-import { list, make, mark, say, tell } from "./dom.js";
+import { list, make, say, tell } from "./dom.js";
 import { ago, count, micros, moment, rate as perSecond, state } from "./format.js";
 import { get } from "./node.js";
 import * as rates from "./rates.js";
