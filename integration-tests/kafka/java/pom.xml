@@ -63,6 +63,35 @@
         </dependency>
       </dependencies>
     </profile>
+    <!-- A plugin for the Connect that comes with Kafka's tools. -->
+    <profile>
+      <id>debezium</id>
+      <dependencies>
+        <dependency>
+          <groupId>io.debezium</groupId>
+          <artifactId>debezium-connector-postgres</artifactId>
+          <version>3.7.1.Final</version>
+        </dependency>
+      </dependencies>
+    </profile>
+    <!-- Spring Kafka, with the client that Spring Boot chooses. -->
+    <profile>
+      <id>spring</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.springframework.boot</groupId>
+          <artifactId>spring-boot-starter-kafka</artifactId>
+          <version>4.2.0</version>
+          <exclusions>
+            <!-- All programs here log through slf4j-simple. -->
+            <exclusion>
+              <groupId>org.springframework.boot</groupId>
+              <artifactId>spring-boot-starter-logging</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 
   <build>
