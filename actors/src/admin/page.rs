@@ -32,6 +32,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/page/rates.js", SCRIPT, include_str!("page/rates.js")),
     ("/page/retention.js", SCRIPT, include_str!("page/retention.js")),
     ("/page/roster.js", SCRIPT, include_str!("page/roster.js")),
+    ("/page/search.js", SCRIPT, include_str!("page/search.js")),
     ("/page/sources.js", SCRIPT, include_str!("page/sources.js")),
     ("/page/spark.js", SCRIPT, include_str!("page/spark.js")),
     ("/page/table.js", SCRIPT, include_str!("page/table.js")),

@@ -56,7 +56,11 @@ impl Served {
     }
 
     fn produce(&self, records: impl IntoIterator<Item = Record>) {
-        let request = Scene::named("orders").produce(0, batch(records));
+        self.produce_to(0, records);
+    }
+
+    fn produce_to(&self, partition: i32, records: impl IntoIterator<Item = Record>) {
+        let request = Scene::named("orders").produce(partition, batch(records));
         let answer = Connection::open(&self.kafka).ask(9, &request);
         assert!(errors(&format!("{answer:?}")).is_empty(), "{answer:?}");
     }
@@ -121,6 +125,13 @@ impl Page {
         self.call(selector, "select");
         self.0.type_keys(&format!("{text}{ENTER}"));
     }
+
+    fn assert_no_complaints(&self) {
+        let mut all = self.0.complaints();
+        // Other tests add network interfaces, and the browser then drops its requests.
+        all.retain(|it| !it.contains("ERR_NETWORK_CHANGED") && !it.contains("/health/ready"));
+        assert!(all.is_empty(), "{all:?}");
+    }
 }
 
 #[test]
@@ -143,7 +154,7 @@ fn the_page_finds_a_record_follows_a_stream_and_shows_a_lag_fall() {
 
     page.click("#topics td a");
     page.shows("#panel li:last-child pre", "order 999");
-    page.enter("#panel form input", "2026-01-01 00:10:00Z");
+    page.enter("#panel .head form input", "2026-01-01 00:10:00Z");
     page.shows("#panel pre", "order 600");
     page.click("#panel .newer");
     page.shows("#panel pre", "order 650");
@@ -151,7 +162,7 @@ fn the_page_finds_a_record_follows_a_stream_and_shows_a_lag_fall() {
     page.shows("#panel pre", "order 600");
 
     served.produce([record(MARKUP, MARKUP), record("json", &json!({ MARKUP: 1 }).to_string())]);
-    page.enter("#panel form input", "1,000");
+    page.enter("#panel .head form input", "1,000");
     page.shows("#panel pre", MARKUP);
     page.shows("#panel .about code", MARKUP);
     page.shows("#panel .json .key", &json!(MARKUP).to_string());
@@ -175,11 +186,49 @@ fn the_page_finds_a_record_follows_a_stream_and_shows_a_lag_fall() {
     }
     assert_eq!(page.texts("#panel li").len(), 3);
     page.says("#parts", "Kafka gateway");
+    page.assert_no_complaints();
+}
 
-    let mut complaints = page.0.complaints();
-    // Other tests add network interfaces, and the browser then drops its requests.
-    complaints.retain(|it| !it.contains("ERR_NETWORK_CHANGED") && !it.contains("/health/ready"));
-    assert!(complaints.is_empty(), "{complaints:?}");
+#[test]
+fn the_page_searches_all_partitions_and_its_records_fill_the_window() {
+    let Some(page) = Page::start() else { return };
+    let dir = tempfile::tempdir().unwrap();
+    let served = Served::with_orders(daemon(&dir), 1000);
+    served.produce_to(1, [record("key-7", MARKUP), record("a&b +\0", "odd")]);
+    page.0.open(&format!("http://{}/#topic=orders", served.node.admin()));
+    page.shows("#panel li:last-child pre", "order 999");
+    for height in [700, 1400] {
+        page.0.look(Device { width: 1280, height, is_dark: false });
+        let left = "return innerHeight - document.querySelector('#panel .rows').offsetHeight";
+        until("the records fill the window", DEADLINE, || {
+            (100..300).contains(&page.0.run(left).as_i64().unwrap())
+        });
+    }
+
+    let find = |text: &str, outcome: &str| {
+        page.enter("#panel [type=search]", text);
+        page.says("#panel .range", outcome);
+    };
+    find("order", "50 matches in the newest 52 of 1,002 offsets of the topic.");
+    page.click("#panel .further");
+    page.says("#panel .range", "100 matches in the newest 102 of 1,002 offsets");
+    page.shows("#panel li:last-child pre", "order 900");
+    find("ORDER", "0 matches in all of the topic, which has 1,002 offsets. Case");
+    find("<img", "1 match in all of the topic");
+    page.shows("#panel pre", MARKUP);
+    assert!(page.texts("main img, #panel b").is_empty());
+    assert_eq!(page.0.run("return CSS.highlights.get('found').size"), 1);
+
+    let _ = page.0.run("document.querySelector('#panel select').value = 'key'");
+    find(r"a&b +\u{0}", "1 match");
+    page.shows("#panel pre", "odd");
+    find("key-7", "2 matches");
+    assert_eq!(page.texts("#panel .offset"), ["7 partition 0", "0 partition 1"]);
+    page.enter("#panel .search [type=number]", "0");
+    page.says("#panel .range", "1 match in all of partition 0, which has 1,000 offsets.");
+    page.click("#panel .offset a");
+    page.shows("#panel li:nth-child(2) pre", "order 8");
+    page.assert_no_complaints();
 }
 
 #[test]
@@ -224,9 +273,9 @@ fn the_page_of_a_node_without_gateways_pages_through_entries() {
     }
     loglog(node.address(), &["append"], &lines(120..121));
     page.shows("#panel li:last-child pre", "line 120");
-    page.enter("#panel form input", "2020-01-01");
+    page.enter("#panel .head form input", "2020-01-01");
     page.shows("#panel pre", "line 0");
-    page.enter("#panel form input", "1");
+    page.enter("#panel .head form input", "1");
     page.says("#panel .note", "no entry begins at offset 1");
 }
 
@@ -242,7 +291,9 @@ fn the_page_shows_no_data_without_the_permission_to_read() {
     for selector in ["#panel .note", "#groups .aside", "#streams .aside"] {
         page.says(selector, "needs the permission read");
     }
-    for (target, title) in [("topic=orders", "Records"), ("stream=chat", "Messages")] {
+    for (target, title) in
+        [("topic=orders", "Records"), ("topic=orders&key=1", "Search"), ("stream=chat", "Messages")]
+    {
         let _ = page.0.run(&format!("location.hash = '{target}'"));
         page.says("#panel h3", title);
         page.says("#panel .note", "needs the permission read");
@@ -270,6 +321,8 @@ fn the_answers_of_gateways_are_as_their_description_says() {
         ("/api/kafka/topic", "name=orders", 200),
         ("/api/kafka/topic", "name=other", 404),
         ("/api/kafka/records", "topic=orders", 200),
+        ("/api/kafka/search", "topic=orders&text=trace", 200),
+        ("/api/kafka/search", "topic=orders", 400),
         ("/api/kafka/groups", "", 200),
         ("/api/kafka/group", "name=billing", 200),
         ("/api/streams/streams", "", 200),
@@ -280,6 +333,8 @@ fn the_answers_of_gateways_are_as_their_description_says() {
         assert_eq!(reply.status, status, "{path}?{query}: {}", reply.body);
         description.check("get", path, &reply);
     }
+    let search = "/api/kafka/search?topic=orders&text=order";
+    assert_eq!(request(admin, "GET", search, &[("Host", "log.example")], "").status, 403);
 }
 
 /// The lengths of all entries that paging finds, in the order of the pages.

@@ -5,7 +5,9 @@
 mod cuts;
 mod deleted;
 mod groups;
+mod pattern;
 mod records;
+mod search;
 mod topics;
 
 use std::collections::BTreeMap;
@@ -30,9 +32,9 @@ use crate::store::replica::Replica;
 use crate::store::slices::{self, Walk};
 
 const ROUTES: &str = "this port serves Kafka's clients, GET /health/live, /health/ready, /metrics, \
-    /topics, /topics/deleted, /topic, /records, /cut, /groups, /group and /state, and POST \
-    /topics/create, /topics/set, /topics/delete, /topics/undelete, /topics/purge, /groups/reset, \
-    /groups/delete, /groups/delete-offsets, /checkpoint and /clean";
+    /topics, /topics/deleted, /topic, /records, /search, /cut, /groups, /group and /state, and \
+    POST /topics/create, /topics/set, /topics/delete, /topics/undelete, /topics/purge, \
+    /groups/reset, /groups/delete, /groups/delete-offsets, /checkpoint and /clean";
 
 /// What a row of a list costs beside its partitions and offsets, in the work of a slice.
 const ROW_WORK: usize = 20;
@@ -69,6 +71,7 @@ pub(crate) async fn answer(service: &Service, question: &Question) -> Answer {
         (false, "/topics/deleted") => deleted::list(&ask().await?),
         (false, "/cut") => cuts::describe(&ask().await?).await,
         (false, "/records") => records::page(&ask().await?).await,
+        (false, "/search") => search::find(&ask().await?).await,
         (false, "/groups") => return groups::list(&ask().await?).await,
         (false, "/group") => groups::describe(&ask().await?),
         (true, "/topics/create") => topics::create(&ask().await?).await,

@@ -15,7 +15,7 @@ use crate::state::records::Record;
 const HEADERS_MAX: usize = 20;
 
 #[derive(Serialize)]
-struct ShownRecord {
+pub(super) struct ShownRecord {
     offset: i64,
     unix_ms: i64,
     key: Option<Shown>,
@@ -54,14 +54,28 @@ impl Sink for Page {
     }
 
     fn add(&mut self, offset: i64, record: &Record<'_>) {
-        let mut show = |bytes: &[u8]| {
-            let shown = Shown::new(bytes);
-            self.bytes += shown.text.len();
-            shown
-        };
-        let (key, value) = (record.key.map(&mut show), record.value.map(&mut show));
+        let shown = ShownRecord::new(offset, record);
+        self.bytes += shown.bytes();
+        self.records.push(shown);
+    }
+}
+
+impl ShownRecord {
+    pub(super) fn new(offset: i64, record: &Record<'_>) -> Self {
+        let (key, value) = (record.key.map(Shown::new), record.value.map(Shown::new));
         let headers = record.headers().take(HEADERS_MAX);
-        let headers = headers.map(|(name, value)| (show(name), value.map(&mut show))).collect();
-        self.records.push(ShownRecord { offset, unix_ms: record.timestamp, key, value, headers });
+        let headers = headers.map(|(name, value)| (Shown::new(name), value.map(Shown::new)));
+        Self { offset, unix_ms: record.timestamp, key, value, headers: headers.collect() }
+    }
+
+    pub(super) const fn offset(&self) -> i64 {
+        self.offset
+    }
+
+    /// Of all the text that it shows.
+    pub(super) fn bytes(&self) -> usize {
+        let length = |shown: &Option<Shown>| shown.as_ref().map_or(0, |it| it.text.len());
+        let headers = self.headers.iter().map(|(name, value)| name.text.len() + length(value));
+        length(&self.key) + length(&self.value) + headers.sum::<usize>()
     }
 }

@@ -30,6 +30,8 @@ use crate::service::stalls::Stalls;
 
 /// Clients repeat a refused request at once, which must not fill a disk.
 const REFUSALS_LOGGED_PER_SECOND: u32 = 20;
+/// Operators' searches at a time. Together they then read and unpack only one batch at a time.
+const SEARCHES_MAX: usize = 1;
 
 /// It has changed once a connection must end.
 pub(crate) type Current = watch::Receiver<Option<Arc<Gateway>>>;
@@ -52,6 +54,7 @@ pub(crate) struct Service {
 
 /// A request takes them in this order, so that none waits for what a waiting one holds.
 pub(crate) struct Quotas {
+    pub(crate) searches: Quota,
     pub(crate) frames: Quota,
     pub(crate) fields: Quota,
     pub(crate) records: Quota,
@@ -71,6 +74,7 @@ impl Service {
             stalled_answers: Stalls::new(&answers, limits::ANSWERS_QUOTA),
             rollouts: Rollouts::default(),
             quotas: Quotas {
+                searches: Quota::new(SEARCHES_MAX),
                 frames: port.quota(counted::FRAMES, limits::FRAMES_QUOTA),
                 fields: port.quota(counted::FIELDS, limits::FIELDS_QUOTA),
                 records,

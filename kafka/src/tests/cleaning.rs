@@ -9,6 +9,8 @@ use loglog_gateway::cleaner::{KAFKA, Sizes};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 
+use super::console::ask;
+use super::search::search_all;
 use crate::Options;
 use crate::duties::compaction::Compactor;
 use crate::error::Code;
@@ -139,6 +141,13 @@ fn consume(served: &Served, topic: &str) -> Vec<Seen> {
         next >= answer.last_stable_offset
     });
     seen
+}
+
+/// Checks that a search for `key` in the topic `t` finds those of `seen` that have it.
+#[track_caller]
+fn assert_search_finds(served: &Served, key: &str, seen: &[Seen]) {
+    let expected: Vec<_> = seen.iter().rev().filter(|it| it.1 == key).map(|it| (0, it.0)).collect();
+    assert_eq!(search_all(served, &format!("key={key}")), expected, "key {key}");
 }
 
 fn table(seen: &[Seen]) -> BTreeMap<Bytes, Bytes> {
@@ -299,7 +308,9 @@ fn compaction_keeps_the_table_through_transactions_copies_and_trims() {
         let expected = table(&author.written["t"]);
         until("the tombstones to go", || consume(&served, "t").len() == expected.len());
         clean_and_trim(&served);
-        let seen = consume(&start(&log, 2), "t");
+        let new = start(&log, 2);
+        let seen = consume(&new, "t");
+        (0..20).for_each(|key| assert_search_finds(&new, &key.to_string(), &seen));
         assert!(seen.iter().all(|it| author.written["t"].contains(it)), "a record has moved");
         assert_eq!((table(&seen), seen.len()), (expected.clone(), expected.len()), "seed {seed}");
     }
@@ -451,6 +462,7 @@ fn retention_and_the_search_by_time_look_into_blocks() {
     author.pass(&served, 2 * HOUR_MS);
     until("retention", || served.gateway().replica().find("t", 0).unwrap().1.start > 0);
     assert_eq!(consume(&served, "t"), author.written["t"][3..]);
+    assert_search_finds(&served, "key", &author.written["t"][3..]);
 }
 
 #[test]
@@ -493,6 +505,7 @@ fn rule_6_a_block_that_no_node_can_repair_stops_consumers_and_the_cleaner() {
     let mut answer = served.connect("all").ask(11, &Scene::named("t").fetch(0, 0));
     let answer = answer.responses.remove(0).partitions.remove(0);
     assert!(answer.error_code != 0 && answer.records.unwrap_or_default().is_empty());
+    assert_eq!(ask(&served, "GET /search?topic=t&key=0&before=1"), 503);
     assert!(block_on(gateway.cleaner.wish(true)).is_err());
     assert_eq!(first(), Some(block));
 }
@@ -540,6 +553,7 @@ fn the_switch_moves_kept_topics_and_aborts_from_a_trimmed_log_into_blocks() {
 
     let served = start(&log, 1);
     assert_eq!(consume(&served, "t"), author.written["t"]);
+    assert_search_finds(&served, "in", &author.written["t"]);
     until("the switch", || served.gateway().replica().has_switched());
     author.end(&mut open, false);
     author.produce("t", sized(30, 10));
@@ -550,6 +564,7 @@ fn the_switch_moves_kept_topics_and_aborts_from_a_trimmed_log_into_blocks() {
     assert!(log_start(&log) >= before);
     for served in [&served, &start(&log, 2)] {
         assert_eq!(consume(served, "t"), author.written["t"]);
+        assert_search_finds(served, "in", &author.written["t"]);
         assert_eq!(consume(served, "plain"), author.written["plain"][1..]);
     }
 }

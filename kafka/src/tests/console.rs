@@ -99,6 +99,7 @@ fn a_caller_without_permissions_sees_no_data_and_changes_nothing() {
     let before = served.commands().len();
     for request in [
         "GET /records?topic=t",
+        "GET /search?topic=t&text=early",
         "GET /groups",
         "GET /group?name=t",
         "POST /topics/create?name=u",

@@ -23,6 +23,7 @@ mod requests;
 mod retention;
 mod rounds;
 mod scale;
+mod search;
 mod store;
 mod time;
 mod topics;

@@ -212,6 +212,7 @@ fn describe_shows_offsets_and_groups_but_reads_and_changes_nothing() {
             ("GET /topic?name=shop", 200),
             ("GET /metrics", 200),
             ("GET /records?topic=shop", 403),
+            ("GET /search?topic=shop&text=early", 403),
             ("POST /groups/reset?name=shop-other&to=end", 403),
         ] {
             let (got, answer) = http_as(monitor, &served, route);
@@ -239,6 +240,7 @@ fn every_route_keeps_to_the_callers_names() {
     let routes = [
         "GET /topic?name=@",
         "GET /records?topic=@",
+        "GET /search?topic=@&text=early",
         "GET /group?name=@",
         "POST /topics/create?name=@-new",
         "POST /topics/set?name=@&partitions=3&set=retention.ms=1&set=segment.ms=1",
@@ -263,7 +265,8 @@ fn every_route_keeps_to_the_callers_names() {
     let lists = ["GET /topics", "GET /groups", "GET /group?name=own-other", "GET /metrics"];
     for route in lists.into_iter().chain(routes) {
         let (status, answer) = ask(route, "own");
-        assert!(status == 200 && answer.contains("own") != route.contains("records"), "{answer}");
+        let has_records = route.contains("/records") || route.contains("/search");
+        assert!(status == 200 && answer.contains("own") != has_records, "{answer}");
         assert!(!answer.contains("secret"), "{route}: {answer}");
     }
 }

@@ -1,12 +1,13 @@
 // The lists of topics, groups and streams, and the panel that opens below one of them.
 //
-// The URL's fragment says what is open, such as `#topic=orders&partition=2&from=1000`. So it can
-// be shared, and the browser's Back button works.
+// The URL's fragment says what is open, such as `#topic=orders&partition=2&from=1000` or
+// `#topic=orders&key=42`. So it can be shared, and the browser's Back button works.
 
 import { ask, encode } from "./ask.js";
 import { make, say } from "./dom.js";
 import { bytes, count, moment, rate, span } from "./format.js";
 import { Listing } from "./listing.js";
+import { Search, searchForm } from "./search.js";
 import * as sources from "./sources.js";
 import { fillTable, table } from "./table.js";
 import { counted, name, remark } from "./text.js";
@@ -15,7 +16,12 @@ import { Viewer } from "./viewer.js";
 /**
  * @typedef {import("./table.js").Column} Column
  * @typedef {{element: Element, refresh: () => unknown}} Content
- * @typedef {{section: string, heading: (string | Element)[], content: Content}} Panel
+ *
+ * @typedef {object} Panel
+ * @property {string} section
+ * @property {(string | Element)[]} heading
+ * @property {Element} [form]
+ * @property {Content} content
  */
 
 /** A group may read thousands of partitions. Its panel shows those that lag most. */
@@ -120,11 +126,16 @@ export async function data({ parts: { own = [] } }) {
   // Not earlier: the node may first want a token.
   if (hasBegun) return;
   hasBegun = true;
-  window.addEventListener("hashchange", () => open()?.focus());
+  window.addEventListener("hashchange", () => {
+    const panel = open();
+    panel?.focus({ preventScroll: true });
+    panel?.scrollIntoView({ block: "nearest" });
+  });
   const panel = open();
   // Lists that fill later would push the panel out of view.
   await Promise.all(loads);
   panel?.previousElementSibling?.scrollIntoView();
+  panel?.scrollIntoView({ block: "nearest" });
 }
 
 /**
@@ -139,7 +150,8 @@ function open() {
   // An empty fragment would scroll to the top.
   const close = make("a", { href: "#closed", class: "close" }, "Close");
   const head = make("div", { class: "head" }, make("h3", {}, ...panel.heading), close);
-  const element = make("div", { id: "panel", tabindex: "-1" }, head, content.element);
+  const parts = [head, panel.form ?? "", content.element];
+  const element = make("div", { id: "panel", tabindex: "-1" }, ...parts);
   byId(panel.section).after(element);
   return element;
 }
@@ -154,9 +166,20 @@ function panelOf(target) {
     return { section, heading, content: new Viewer(source, position) };
   };
   if (topic != null) {
+    // The panel's content gets the same refusal, and shows it.
+    const described = ask("api/kafka/topic", { name: topic }).catch(() => ({ partitions: 0 }));
+    const partitions = described.then((it) => it.partitions);
+    const [key, text] = [target.get("key"), target.get("text")];
+    if ((key ?? text) != null) {
+      const query = { topic, partition: number("partition"), key, text };
+      const heading = ["Search in ", link({ topic, partition: query.partition }, name(topic))];
+      const form = searchForm(query, partitions);
+      return { section: "topics", heading, form, content: new Search(query) };
+    }
     const partition = number("partition") ?? 0;
-    const source = sources.records(topic, partition);
-    return view("topics", source, name(topic), partitionChooser(topic, partition));
+    const chooser = partitionChooser(topic, partition, partitions);
+    const panel = view("topics", sources.records(topic, partition), name(topic), chooser);
+    return { ...panel, form: searchForm({ topic }, partitions) };
   }
   if (stream != null) return view("streams", sources.messages(stream), name(stream));
   if (target.has("entries")) return view("newest", sources.entries(), "the log");
@@ -166,21 +189,20 @@ function panelOf(target) {
 
 /**
  * Stays hidden for a topic with one partition.
- * @type {(topic: string, partition: number) => Element}
+ * @type {(topic: string, partition: number, partitions: Promise<number>) => Element}
  */
-function partitionChooser(topic, partition) {
+function partitionChooser(topic, partition, partitions) {
   const input = make("input", { type: "number", min: "0", required: "", value: String(partition) });
   const chooser = make("label", { class: "tools", hidden: "" }, "partition", input);
   input.onchange = () => {
     if (input.reportValidity()) location.hash = encode({ topic, partition: input.value });
   };
-  const show = ({ partitions }) => {
-    input.max = String(partitions - 1);
-    chooser.append(`of 0 to ${count(partitions - 1)}`);
-    chooser.hidden = partitions === 1 && partition === 0;
-  };
-  // The viewer gets the same refusal, and shows it.
-  ask("api/kafka/topic", { name: topic }).then(show, () => {});
+  partitions.then((total) => {
+    if (!total) return;
+    input.max = String(total - 1);
+    chooser.append(`of 0 to ${count(total - 1)}`);
+    chooser.hidden = total === 1 && partition === 0;
+  });
   return chooser;
 }
 

@@ -174,8 +174,8 @@ export class Viewer {
   }
 }
 
-/** @type {(row: Row) => Element} */
-function line(row) {
+/** @type {(row: Row, offset?: string | Element) => Element} */
+export function line(row, offset = count(row.offset)) {
   const about = make("p", { class: "about" });
   if (row.unix_ms != null) about.append(make("time", {}, timestamp(row.unix_ms)));
   if (row.key) about.append(make("span", {}, "key ", make("code", {}, label(row.key))));
@@ -185,7 +185,7 @@ function line(row) {
   return make(
     "li",
     {},
-    make("span", { class: "offset" }, count(row.offset)),
+    make("span", { class: "offset" }, offset),
     about,
     value(row.value),
     make("span", { class: "size" }, row.value ? bytes(row.value.bytes) : ""),

@@ -136,6 +136,7 @@ fn refused_requests_get_audit_records_without_tokens_and_at_a_limited_rate() {
         (&*both.kafka, "GET /topics?token=a-wrong-token", "a-wrong-token", "unknown"),
         (&*both.kafka, "POST /topics/delete?name=orders", &*token, "shop"),
         (both.node.admin(), "GET /api/kafka/records?topic=orders", &*token, "shop"),
+        (both.node.admin(), "GET /api/kafka/search?topic=orders&key=1", &*token, "shop"),
     ] {
         let refused = send(address, line, token);
         assert_eq!(refused.status, if who == "shop" { 403 } else { 401 }, "{line}");

@@ -1,0 +1,176 @@
+//! Goes backwards through the batches of several partitions, the last appended first.
+//!
+//! The order within a block is known only once the block is read. A topic can have more partitions
+//! than one request may read blocks, so the caller says when the order has to give way.
+
+use std::collections::BinaryHeap;
+use std::ops::Range;
+
+use loglog_gateway::blocks::Block;
+
+use crate::error::Verdict;
+use crate::reads::log_reads::{self, Asker};
+use crate::reads::search::candidate;
+use crate::state::rows::Row;
+use crate::state::topics::PartitionId;
+
+/// What is left of a partition.
+pub(crate) struct Rest {
+    pub(crate) id: PartitionId,
+    pub(crate) offsets: Range<i64>,
+    /// No record in `offsets` has a higher timestamp. It is `i64::MAX` while that is unknown.
+    pub(crate) timestamp_peak: i64,
+}
+
+/// A batch, or the part of it that is left. The greatest was appended last.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Turn {
+    at: u64,
+    /// An index into [`Backwards::rests`].
+    rest: usize,
+    base: i64,
+    end: i64,
+    length: usize,
+}
+
+/// Where the last batch of a [`Rest`] lies.
+enum Last {
+    /// `None` if there is no batch.
+    Known(Option<Row>),
+    InBlock(Block),
+    InStore,
+}
+
+pub(crate) struct Backwards<'a> {
+    asker: Asker<'a>,
+    rests: Vec<Rest>,
+    known: BinaryHeap<Turn>,
+    /// The rests whose last batch takes a read to find, each behind the highest `at` it can have.
+    unknown: BinaryHeap<(u64, usize)>,
+    read_bytes: usize,
+}
+
+impl<'a> Backwards<'a> {
+    pub(crate) fn new(asker: Asker<'a>) -> Self {
+        let (known, unknown) = Default::default();
+        Self { asker, rests: Vec::new(), known, unknown, read_bytes: 0 }
+    }
+
+    pub(crate) fn add(&mut self, id: PartitionId, offsets: Range<i64>) {
+        self.rests.push(Rest { id, offsets, timestamp_peak: i64::MAX });
+        self.enqueue(self.rests.len() - 1);
+    }
+
+    /// In the order in which they were added.
+    pub(crate) fn rests(&self) -> &[Rest] {
+        &self.rests
+    }
+
+    /// Of the blocks that it has read, and the batches that it has handed out.
+    pub(crate) const fn read_bytes(&self) -> usize {
+        self.read_bytes
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.known.is_empty() && self.unknown.is_empty()
+    }
+
+    /// The next batch, or `None` if this call has only read a block. Unless it `keeps_order`, it
+    /// reads no block while it knows a batch.
+    pub(crate) async fn next(&mut self, keeps_order: bool) -> Verdict<Option<Turn>> {
+        let goes_first = |at| self.known.peek().is_none_or(|it| keeps_order && it.at < at);
+        let Some(&(_, rest)) = self.unknown.peek().filter(|(at, _)| goes_first(*at)) else {
+            return Ok(self.known.pop().inspect(|turn| self.read_bytes += turn.length));
+        };
+        let row = match self.locate(rest) {
+            Last::Known(row) => row,
+            Last::InBlock(block) => {
+                let rows = log_reads::rows_of(self.asker, &block).await?;
+                self.read_bytes += rows.iter().map(Row::memory).sum::<usize>();
+                last_before(&rows, self.rests[rest].offsets.end)
+            }
+            Last::InStore => self.bisect(rest).await?,
+        };
+        self.unknown.pop();
+        self.note_last(rest, row);
+        Ok(None)
+    }
+
+    /// The partition and the offsets of a turn.
+    pub(crate) fn place(&self, turn: &Turn) -> (PartitionId, Range<i64>) {
+        (self.rests[turn.rest].id, turn.base..turn.end)
+    }
+
+    /// Ends a turn. The offsets before `end` are left of its partition.
+    pub(crate) fn finish(&mut self, turn: &Turn, end: i64) {
+        self.rests[turn.rest].offsets.end = end;
+        self.enqueue(turn.rest);
+    }
+
+    fn enqueue(&mut self, rest: usize) {
+        match self.locate(rest) {
+            Last::Known(row) => self.note_last(rest, row),
+            Last::InBlock(Block { summary, .. }) => {
+                let peak = &mut self.rests[rest].timestamp_peak;
+                *peak = summary.timestamp_peak.min(*peak);
+                self.unknown.push((summary.last_at, rest));
+            }
+            Last::InStore => self.unknown.push((u64::MAX, rest)),
+        }
+    }
+
+    fn note_last(&mut self, rest: usize, row: Option<Row>) {
+        let Rest { offsets, timestamp_peak, .. } = &mut self.rests[rest];
+        let Some(row) = row.filter(|row| row.last >= offsets.start) else {
+            offsets.end = offsets.start;
+            return;
+        };
+        *timestamp_peak = row.timestamp_peak;
+        let (base, end) = (row.base.max(offsets.start), offsets.end.min(row.last + 1));
+        self.known.push(Turn { at: row.at, rest, base, end, length: row.body.len() });
+    }
+
+    /// Looks only into memory. It also drops from the rest what has been deleted meanwhile.
+    fn locate(&mut self, rest: usize) -> Last {
+        let (Rest { id, offsets, .. }, gateway) = (&mut self.rests[rest], self.asker.gateway);
+        let (replica, end) = (gateway.replica(), offsets.end);
+        offsets.start = replica.offsets_of(*id).map_or(end, |it| it.start.min(end));
+        if offsets.is_empty() {
+            return Last::Known(None);
+        }
+        if let Some(sequence) = replica.state.sequences.get(*id) {
+            let is_left = |row: &&Row| row.base < end;
+            if sequence.loose(offsets.start).next().filter(is_left).is_some() {
+                let row = sequence.loose(end - 1).next().filter(is_left);
+                let before_gap = || sequence.loose(offsets.start).rfind(is_left);
+                return Last::Known(row.or_else(before_gap).cloned());
+            }
+            let block = sequence.blocks(end).next().filter(|it| it.summary.base < end);
+            if let Some(block) = block.or_else(|| sequence.blocks_before(end).next_back()) {
+                return match gateway.blocks.get(block.offset) {
+                    Some(rows) => Last::Known(last_before(&rows, end)),
+                    None => Last::InBlock(block.clone()),
+                };
+            }
+        }
+        replica.stored_end(*id).map_or(Last::Known(None), |_| Last::InStore)
+    }
+
+    /// The store of version 1 is read only forwards, and compaction leaves gaps in it.
+    async fn bisect(&self, rest: usize) -> Verdict<Option<Row>> {
+        let Rest { id, offsets, .. } = &self.rests[rest];
+        let (mut open, mut from, mut last) = (offsets.clone(), offsets.end - 1, None);
+        while !open.is_empty() {
+            match candidate(self.asker, *id, from..offsets.end, i64::MIN).await? {
+                Some(row) => (open.start, last) = (row.last + 1, Some(row)),
+                None => open.end = from,
+            }
+            from = open.start + (open.end - open.start) / 2;
+        }
+        Ok(last)
+    }
+}
+
+fn last_before(rows: &[Row], end: i64) -> Option<Row> {
+    rows[..rows.partition_point(|row| row.base < end)].last().cloned()
+}
