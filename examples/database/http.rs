@@ -1,4 +1,4 @@
-//! GET, PUT and DELETE of a key. A POST writes a snapshot now.
+//! GET, PUT and DELETE of a key, in HTTP/1.1 or HTTP/2. A POST writes a snapshot now.
 //!
 //! | Header | Meaning |
 //! | --- | --- |
@@ -7,22 +7,24 @@
 //! | `Idempotency-Key: ID` | a repeat of the change has no effect, and gets the first answer |
 //! | `Cache-Control: max-stale` | the read needs no leader, and may be old |
 
-use std::convert::Infallible;
 use std::io;
 
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::body::{Bytes, Incoming};
-use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
+use hyper_util::rt::{TokioExecutor, TokioIo};
+use hyper_util::server::conn::auto;
 use loglog::service::Stored;
-use loglog::{Replicated, ServiceError};
-use tokio::net::TcpListener;
+use loglog::{ApplyError, Replicated, ServiceError};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
 
 use crate::store::{Condition, Pairs, Put};
 
 const VALUE_BYTES_MAX: usize = 1 << 20;
+/// On one connection of HTTP/2.
+const REQUESTS_IN_FLIGHT_MAX: u32 = 1024;
 
 pub(crate) type Replica = Replicated<Stored<Pairs>>;
 type Answer = (StatusCode, String);
@@ -31,29 +33,31 @@ type Answer = (StatusCode, String);
 pub(crate) async fn serve(address: String, pairs: Replica) -> io::Result<ServiceError> {
     let listener = TcpListener::bind(&address).await?;
     println!("serving http://{address}");
+    // They end with this replica, so that their clients find the next one.
+    let mut connections = JoinSet::new();
     loop {
-        let socket = tokio::select! {
-            accepted = listener.accept() => accepted,
+        tokio::select! {
+            accepted = listener.accept() => if let Ok((socket, _)) = accepted {
+                connections.spawn(serve_connection(socket, pairs.clone()));
+            },
+            Some(_) = connections.join_next() => {}
             why = pairs.stopped() => return Ok(why),
-        };
-        let Ok((socket, _)) = socket else { continue };
-        let pairs = pairs.clone();
-        tokio::spawn(async move {
-            let service = service_fn(|request| async {
-                let (Ok((status, body)) | Err((status, body))) = answer(&pairs, request).await;
-                let mut response = Response::new(Full::new(Bytes::from(body)));
-                *response.status_mut() = status;
-                // A replica that was opened again gets only new connections.
-                if status.is_server_error() {
-                    response
-                        .headers_mut()
-                        .insert("connection", "close".try_into().expect("a word"));
-                }
-                Ok::<_, Infallible>(response)
-            });
-            http1::Builder::new().serve_connection(TokioIo::new(socket), service).await
-        });
+        }
     }
+}
+
+async fn serve_connection(socket: TcpStream, pairs: Replica) -> Result<(), ApplyError> {
+    socket.set_nodelay(true)?;
+    let service = service_fn(move |request| {
+        let pairs = pairs.clone();
+        async move {
+            let (Ok((status, body)) | Err((status, body))) = answer(&pairs, request).await;
+            Response::builder().status(status).body(Full::new(Bytes::from(body)))
+        }
+    });
+    let mut server = auto::Builder::new(TokioExecutor::new());
+    server.http2().max_concurrent_streams(REQUESTS_IN_FLIGHT_MAX);
+    Ok(server.serve_connection(TokioIo::new(socket), service).await?)
 }
 
 fn bad(why: impl ToString) -> Answer {

@@ -20,6 +20,9 @@ use loglog::{Node, ServiceOptions};
 
 use self::http::Replica;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let id: u32 = env::args().nth(1).ok_or("say which member this is: 1, 2 or 3")?.parse()?;

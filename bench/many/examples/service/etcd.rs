@@ -2,22 +2,15 @@
 
 use bytes::{BufMut as _, Bytes};
 use h2::client::SendRequest;
-use tokio::net::TcpStream;
 
-use crate::Failure;
+use crate::{Failure, web};
 
 #[derive(Clone)]
 pub(crate) struct Etcd(SendRequest<Bytes>);
 
 impl Etcd {
     pub(crate) async fn connect(address: &str) -> Result<Self, Failure> {
-        let socket = TcpStream::connect(address).await?;
-        socket.set_nodelay(true)?;
-        let mut builder = h2::client::Builder::new();
-        let (requests, connection) =
-            builder.initial_connection_window_size(16 << 20).handshake(socket).await?;
-        tokio::spawn(connection);
-        Ok(Self(requests))
+        web::connect(address).await.map(Self)
     }
 
     pub(crate) async fn put(&self, key: &str, value: &str) -> Result<(), Failure> {

@@ -105,7 +105,7 @@ impl Target {
             Self::Put(pairs, bytes) => {
                 return Ok(pairs.propose(Command::Set { key, value: value(*bytes) }).await?);
             }
-            Self::DiskPut(web, bytes) => return web.put(&key, &value(*bytes)).await,
+            Self::DiskPut(web, bytes) => return web.put(&key, value(*bytes)).await,
             Self::EtcdPut(etcd) => return etcd.put(&key, &value(VALUE_BYTES)).await,
             Self::Read(pairs) => pairs.read(|it| it.0.get(&key).cloned()).await?.is_some(),
             Self::EtcdRead(etcd) => etcd.get(&key).await?.len() > VALUE_BYTES,
@@ -175,7 +175,7 @@ async fn target(load: Load, endpoints: &str) -> Result<Target, Failure> {
             Target::Put(pairs.clone(), VALUE_BYTES).fill(KEYS).await?;
             Target::Read(pairs)
         }
-        Load::DiskPut => Target::DiskPut(Web::new(endpoints), VALUE_BYTES),
+        Load::DiskPut => Target::DiskPut(Web::connect(endpoints).await?, VALUE_BYTES),
         Load::EtcdPut => Target::EtcdPut(Etcd::connect(endpoints).await?),
         Load::EtcdRead => {
             let etcd = Etcd::connect(endpoints).await?;
@@ -222,7 +222,9 @@ async fn main() -> Result<(), Failure> {
         }
         Args::FillDisk { address, from, to } => {
             let [from, to] = [from, to].map(|it| it * 1_000_000 / DISK_VALUE_BYTES as u64);
-            Target::DiskPut(Web::new(&address), DISK_VALUE_BYTES).fill_from(from, to).await
+            Target::DiskPut(Web::connect(&address).await?, DISK_VALUE_BYTES)
+                .fill_from(from, to)
+                .await
         }
         Args::Fill { endpoints, megabytes } => fill(&endpoints, megabytes).await,
     }

@@ -1,39 +1,36 @@
-//! The least of HTTP/1.1 for the example `database`: a PUT, on one connection for each caller.
+//! The client of the example `database`: a PUT in HTTP/2, on one connection as with etcd.
 
-use std::sync::{Arc, Mutex};
-
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use bytes::Bytes;
+use h2::client::SendRequest;
 use tokio::net::TcpStream;
 
 use crate::Failure;
 
-#[derive(Clone)]
-pub(crate) struct Web {
-    address: Arc<str>,
-    idle: Arc<Mutex<Vec<TcpStream>>>,
+pub(crate) async fn connect(address: &str) -> Result<SendRequest<Bytes>, Failure> {
+    let socket = TcpStream::connect(address).await?;
+    socket.set_nodelay(true)?;
+    let mut builder = h2::client::Builder::new();
+    let (requests, connection) =
+        builder.initial_connection_window_size(16 << 20).handshake(socket).await?;
+    tokio::spawn(connection);
+    Ok(requests)
 }
 
+#[derive(Clone)]
+pub(crate) struct Web(SendRequest<Bytes>);
+
 impl Web {
-    pub(crate) fn new(address: &str) -> Self {
-        Self { address: address.into(), idle: Arc::default() }
+    pub(crate) async fn connect(address: &str) -> Result<Self, Failure> {
+        connect(address).await.map(Self)
     }
 
-    pub(crate) async fn put(&self, key: &str, value: &str) -> Result<(), Failure> {
-        let idle = self.idle.lock().expect("nobody panics").pop();
-        let mut socket = match idle {
-            Some(socket) => socket,
-            None => TcpStream::connect(&*self.address).await?,
-        };
-        let length = value.len();
-        let head = format!("PUT /{key} HTTP/1.1\r\nhost: a\r\ncontent-length: {length}\r\n\r\n");
-        socket.write_all((head + value).as_bytes()).await?;
-        let mut answer = [0; 512];
-        let length = socket.read(&mut answer).await?;
-        let answer = String::from_utf8_lossy(&answer[..length]);
-        if !answer.starts_with("HTTP/1.1 204") || !answer.ends_with("\r\n\r\n") {
-            return Err(format!("the example answers {answer:?}").into());
+    pub(crate) async fn put(&self, key: &str, value: String) -> Result<(), Failure> {
+        let request = http::Request::put(format!("http://database/{key}")).body(())?;
+        let (response, mut body) = self.0.clone().ready().await?.send_request(request, false)?;
+        body.send_data(value.into(), true)?;
+        match response.await?.status() {
+            http::StatusCode::NO_CONTENT => Ok(()),
+            status => Err(format!("the example answers {status}").into()),
         }
-        self.idle.lock().expect("nobody panics").push(socket);
-        Ok(())
     }
 }
