@@ -110,12 +110,15 @@ fn paging_finds_each_match_once_in_all_partitions_and_compressions_newest_first(
 fn an_answer_ends_at_a_page_of_bytes_and_says_which_times_are_covered() {
     let mut topic = Topic::new();
     let value = "x".repeat(2 * SHOWN_BYTES_MAX) + "beyond what is shown";
-    for timestamp in 0..20 {
-        topic.produce(0, Codec::None, vec![Record { timestamp, ..record("", &value) }]);
+    for times in [0..10, 10..20] {
+        let records = times.map(|timestamp| Record { timestamp, ..record("", &value) });
+        topic.produce(0, Codec::None, records.collect());
     }
     let (answer, shown) = (topic.search("text=beyond"), PAGE_BYTES / SHOWN_BYTES_MAX);
     assert_eq!(positions(&answer).len(), shown);
-    assert_eq!(answer["after_unix_ms"], 19 - shown);
+    assert_eq!(answer["after_unix_ms"], 19, "a part of the last batch is left");
+    let rest = topic.search("text=beyond&before=18.0");
+    assert_eq!([&rest["next"], &rest["after_unix_ms"]], [&json!("10.0"), &json!(9)]);
 }
 
 #[test]
