@@ -120,11 +120,8 @@ async fn trim(log: &Client, name: &str, wanted: Offset, target: Offset) -> Outco
         }
         let lowest = holds.holds.first().filter(|it| it.hold < target);
         let (target, unseen) = (lowest.map_or(target, |it| it.hold), Owners::since(holds.end));
-        let stepped = match trimmer.step(log, name, &holds, target, &unseen).await {
-            // A gateway has trimmed what this was reading.
-            Err(Error::Trimmed { .. }) => true,
-            stepped => stepped.map_err(|it| stop(&it))?,
-        };
+        let stepped = trimmer.step(log, name, &holds, target, &unseen).await;
+        let stepped = stepped.map_err(|it| stop(&it))?;
         if !stepped && log.holds().await.map_err(|it| stop(&it))?.start == holds.start {
             let of_hold = lowest.map(|it| {
                 format!("{:?} holds it: start that service, or have it write a snapshot", it.name)

@@ -138,6 +138,21 @@ impl Trimmer {
         target: Offset,
         seen: &Owners,
     ) -> Result<bool, Error> {
+        match self.check_and_trim(log, own, holds, target, seen).await {
+            // Another service, or an operator, has trimmed what this step was reading.
+            Err(Error::Trimmed { start, .. }) if start > holds.start => Ok(true),
+            stepped => stepped,
+        }
+    }
+
+    async fn check_and_trim(
+        &mut self,
+        log: &Client,
+        own: &str,
+        holds: &Holds,
+        target: Offset,
+        seen: &Owners,
+    ) -> Result<bool, Error> {
         self.obstacle = None;
         self.note_archivers(log, holds).await?;
         if target <= holds.start {
@@ -393,6 +408,21 @@ mod tests {
         assert_eq!(start_with(at[1]).await, at[1]);
         assert_eq!(start_with(at[0]).await, at[1]);
         assert_eq!(start_with(at[2]).await, at[2]);
+    }
+
+    #[tokio::test]
+    async fn a_step_that_another_trim_overtakes_succeeds_and_the_next_goes_on() {
+        let (memory, mut trimmer) = (MemoryLog::new(), Trimmer::default());
+        let (log, mut at) = (&memory.client().as_service(), Vec::new());
+        for _ in 0..4 {
+            at.push(log.append(Named::header(KAFKA, PIECE)).await.unwrap().offset);
+        }
+        let (stale, unseen) = (log.holds().await.unwrap(), Owners::since(at[3]));
+        log.trim(at[1]).await.unwrap();
+        assert_eq!(trimmer.step(log, BANK, &stale, at[3], &unseen).await, Ok(true));
+        let holds = log.holds().await.unwrap();
+        assert_eq!(trimmer.step(log, BANK, &holds, at[3], &unseen).await, Ok(true));
+        assert_eq!(log.ends().await.unwrap().start, at[3]);
     }
 
     /// How far Kafka's trimmer gets in a log with these entries, each with or without the mark.
