@@ -21,6 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::duties::announcer::Announcer;
 use crate::duties::folder::Folder;
+use crate::duties::unproven::Unproven;
 use crate::duties::{failover, retention};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
@@ -295,6 +296,7 @@ impl Runner {
     ) -> Result<Infallible, GatewayError> {
         let (log, logger) = (self.log.as_service(), self.service.logger.clone());
         info!(logger, "applying the log"; "from" => replica.end().get());
+        let is_store_new = replica.last_entry().is_none();
         let presence = Presence::new(self.options.id, self.advertised[0].clone());
         let (gateway, inboxes) =
             Gateway::new(log, logger, presence, (store, replica), &self.options, self.threads);
@@ -305,17 +307,17 @@ impl Runner {
             Some(ended) = applying.join_next() => {
                 Err(ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())))
             }
-            error = Box::pin(self.take_part(gateway)) => Err(error),
+            error = Box::pin(self.take_part(gateway, is_store_new)) => Err(error),
         }
     }
 
     /// Catches up, and then does this gateway's share of the work.
-    async fn take_part(&self, gateway: Arc<Gateway>) -> GatewayError {
+    async fn take_part(&self, gateway: Arc<Gateway>, is_store_new: bool) -> GatewayError {
         let end_connections = || self.service.gateway.send_modify(|_| {});
         let mut announcer = Announcer::new(&gateway, &end_connections)
             .with_further(&self.advertised[1..])
             .with_node(self.options.has_node);
-        loop {
+        let unproven = loop {
             let why = match gateway.progress.catch_up().await {
                 Ok(()) => {
                     // If this fails, it is tried again while the gateway serves.
@@ -324,8 +326,9 @@ impl Runner {
                     {
                         return error;
                     }
+                    let unproven = is_store_new.then(|| Unproven::of(&gateway));
                     match announcer.announce().await {
-                        Ok(()) => break,
+                        Ok(()) => break unproven,
                         Err(GatewayError::Append(error)) if error.is_retryable() => {
                             error.to_string()
                         }
@@ -336,7 +339,7 @@ impl Runner {
             };
             info!(gateway.logger, "not ready yet: {}", why; "applied" => gateway.progress.applied().get());
             sleep(RETRY_WAIT).await;
-        }
+        };
         let own = || Arc::clone(&gateway);
         let cleaning = async {
             v1::run(&gateway).await;
@@ -352,6 +355,9 @@ impl Runner {
             // tried again while the gateway serves.
             if gateway.replica().state.topics.all().is_empty() {
                 let _ = v1::switch::switch_if_due(&gateway).await;
+            }
+            if let Some(unproven) = unproven {
+                unproven.settle(&gateway).await;
             }
             if self.advertised.len() > 1 {
                 hear_all(&gateway).await;

@@ -8,3 +8,4 @@ pub(crate) mod folder;
 pub(crate) mod forgetting;
 pub(crate) mod purging;
 pub(crate) mod retention;
+pub(crate) mod unproven;
