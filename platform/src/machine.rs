@@ -75,12 +75,16 @@ pub fn spawn_in<T: Send + 'static>(
 /// Runs `work` where it may block. `None` if it has panicked, or the runtime or machine has ended.
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
     let (sender, result) = tokio::sync::oneshot::channel();
-    let work: BlockingWork = Box::new(move || drop(sender.send(work())));
+    start_blocking(Box::new(move || drop(sender.send(work()))));
+    result.await.ok()
+}
+
+/// Not generic, so that it is compiled once, and not for each caller.
+fn start_blocking(work: BlockingWork) {
     match here() {
         Some(machine) => machine.run_blocking(work),
         None => drop(tokio::task::spawn_blocking(work)),
     }
-    result.await.ok()
 }
 
 /// Tokio's code for a task is compiled for each type of future. Boxed, there is one type for each

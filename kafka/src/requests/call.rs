@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use bytes::{BufMut as _, Bytes, BytesMut};
+use futures_util::future::BoxFuture;
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 use loglog_ingress::Permit;
@@ -150,19 +151,33 @@ impl Call<'_> {
         &self,
         body: &Bytes,
     ) -> Result<(R, Option<Permit>), Close> {
-        let decode = || decode(&mut body.clone(), self.version).map_err(|why| self.close(why));
-        let (quota, owner) = (&self.session.service.quotas.fields, self.session.owner());
-        let (request, fields) = decode()?;
+        let (request, fields) = self.decode_now(body)?;
         if fields <= OWN_FIELDS {
             return Ok((request, None));
         }
-        if let Some(permit) = quota.try_take(owner, fields) {
+        if let Some(permit) = self.try_take_fields(fields) {
             return Ok((request, Some(permit)));
         }
         // A request that waits must not hold the memory for which it waits.
         drop(request);
-        let permit = quota.take(owner, fields).await;
-        Ok((decode()?.0, Some(permit)))
+        let permit = self.take_fields(fields).await;
+        Ok((self.decode_now(body)?.0, Some(permit)))
+    }
+
+    // Inlined, the decoder of each request would be compiled twice.
+    #[inline(never)]
+    fn decode_now<R: Decodable>(&self, body: &Bytes) -> Result<(R, usize), Close> {
+        decode(&mut body.clone(), self.version).map_err(|why| self.close(why))
+    }
+
+    #[inline(never)]
+    fn try_take_fields(&self, count: usize) -> Option<Permit> {
+        self.session.service.quotas.fields.try_take(self.session.owner(), count)
+    }
+
+    /// Boxed, so that waiting is compiled once, and not into each request.
+    fn take_fields(&self, count: usize) -> BoxFuture<'_, Permit> {
+        Box::pin(self.session.service.quotas.fields.take(self.session.owner(), count))
     }
 
     /// What stands before a response of so many bytes.
@@ -178,8 +193,23 @@ impl Call<'_> {
     }
 
     pub(super) fn answer(&self, response: &impl Encodable) -> Result<Answer, Close> {
-        let failed = |error| self.close(format_args!("its answer cannot be encoded: {error}"));
-        let length = response.compute_size(self.version).map_err(failed)?;
+        let length = response.compute_size(self.version).map_err(|why| self.unencodable(&why))?;
+        self.answer_with(length, &|bytes| {
+            response.encode(bytes, self.version).map_err(|why| self.unencodable(&why))
+        })
+    }
+
+    #[cold]
+    fn unencodable(&self, why: &dyn Display) -> Close {
+        self.close(format_args!("its answer cannot be encoded: {why}"))
+    }
+
+    /// The part of [`Self::answer`] that is compiled once for all kinds of responses.
+    fn answer_with(
+        &self,
+        length: usize,
+        encode: &dyn Fn(&mut BytesMut) -> Result<(), Close>,
+    ) -> Result<Answer, Close> {
         let quota = &self.session.service.quotas.answers;
         let permit = quota.try_take(self.session.owner(), length.saturating_sub(OWN_BYTES));
         let Some(permit) = permit else {
@@ -189,7 +219,7 @@ impl Call<'_> {
         };
         let mut bytes = self.header(length);
         bytes.reserve(length);
-        response.encode(&mut bytes, self.version).map_err(failed)?;
+        encode(&mut bytes)?;
         if let Some(version) = self.older {
             let body = older::answer(self.key, version, &bytes[bytes.len() - length..]);
             let body = body.ok_or_else(|| self.close("its answer cannot be rewritten"))?;

@@ -1,5 +1,6 @@
 //! Decodes a request with a limit on its fields, and so on its memory.
 
+use std::fmt::Display;
 use std::ops::Range;
 
 use bytes::{Buf, Bytes};
@@ -19,10 +20,18 @@ pub(super) fn decode<M: Decodable>(bytes: &mut Bytes, version: i16) -> Result<(M
     let mut counting = Counting { bytes, fields: 0 };
     match M::decode(&mut counting, version) {
         Ok(message) => Ok((message, counting.fields)),
-        Err(error) if counting.remaining() < counting.bytes.len() => {
-            Err(format!("it is malformed, or has more than {FIELDS_MAX} fields: {error}"))
+        Err(error) => Err(counting.explain(&error)),
+    }
+}
+
+impl Counting<'_> {
+    #[cold]
+    fn explain(&self, error: &dyn Display) -> String {
+        if self.remaining() < self.bytes.len() {
+            format!("it is malformed, or has more than {FIELDS_MAX} fields: {error}")
+        } else {
+            format!("it is malformed: {error}")
         }
-        Err(error) => Err(format!("it is malformed: {error}")),
     }
 }
 
