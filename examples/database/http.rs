@@ -57,7 +57,7 @@ async fn serve_connection(socket: TcpStream, pairs: Replica) -> Result<(), Apply
     });
     let mut server = auto::Builder::new(TokioExecutor::new());
     server.http2().max_concurrent_streams(REQUESTS_IN_FLIGHT_MAX);
-    Ok(server.serve_connection(TokioIo::new(socket), service).await?)
+    server.serve_connection(TokioIo::new(socket), service).await
 }
 
 fn bad(why: impl ToString) -> Answer {
