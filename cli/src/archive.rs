@@ -8,6 +8,7 @@ use loglog::units::parse_duration;
 use loglog_archive::{ArchiveError, Archiver, ArchiverEvent};
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::notices::{Notices, RETRY_WAIT};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::signals;
 use loglog_client::{Client, PartReport};
@@ -15,7 +16,6 @@ use tokio::time::{Instant, sleep_until};
 
 pub(crate) use self::check::check;
 pub(crate) use self::reporter::Reporter;
-use crate::notices::{Notices, RETRY_WAIT};
 use crate::progress::progress;
 
 mod check;
@@ -86,15 +86,6 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
         outcome = archive(args, at) => outcome,
         () = signals::overdue() => Err(unfinished()),
     }
-}
-
-/// The same text for each way to write an archive's URL. That of a folder is its whole path.
-pub(crate) fn normal_url(url: &str) -> Result<String, ArchiveError> {
-    let folder = url.strip_prefix("file://").or(Some(url).filter(|it| !it.contains("://")));
-    let Some(folder) = folder else { return Ok(url.trim_end_matches('/').to_owned()) };
-    let unusable = |why| ArchiveError::Unusable { url: url.to_owned(), why };
-    let path = std::path::absolute(folder).map_err(|error| unusable(error.to_string()))?;
-    Ok(path.components().collect::<std::path::PathBuf>().display().to_string())
 }
 
 /// From the start of one round to that of the next. A quarter of the time is left for the upload.

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use indicatif::ProgressBar;
 use loglog_cli_common::connect::stop;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::notices::Notices;
 use loglog_cli_common::signals;
 use loglog_client::{Client, Cursor, Entry};
 use loglog_proto::Offset;
 use tokio::time::sleep;
 
 use crate::names;
-use crate::notices::Notices;
 use crate::read::From;
 
 /// How often it is saved while entries come all the time. So many are done again after a crash.

@@ -9,14 +9,14 @@ use futures_util::future::join_all;
 use indicatif::ProgressBar;
 use loglog_cli_common::connect::{Endpoints, builder, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::moment;
+use loglog_cli_common::notices::Notices;
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::signals;
 use loglog_cli_common::table::quoted;
 use loglog_client::{Client, Copier, CopyError, CopyEvent, CopyOptions, Error, PartKind};
 use loglog_proto::ClusterId;
 
-use crate::moment;
-use crate::notices::Notices;
 use crate::progress::progress;
 use crate::read::From;
 

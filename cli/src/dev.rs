@@ -11,12 +11,11 @@ use loglog_bench_kit::cluster::{Addresses, Layout};
 use loglog_cli_common::exit::{Outcome, Stop};
 use loglog_cli_common::signals;
 use loglog_cli_common::tell;
+use loglog_cli_manage::certs;
 use loglog_proto::NodeId;
 #[cfg(feature = "gateways")]
 use loglog_streams::{Options, Server};
 use tokio::sync::watch;
-
-use crate::certs;
 
 /// The same for all such clusters, which other machines cannot reach.
 const CLUSTER: &str = "0000109109de0001";

@@ -8,39 +8,24 @@
 
 #![cfg_attr(not(test), deny(clippy::print_stderr, clippy::print_stdout))]
 
-mod actors;
 mod append;
 mod archive;
 mod backup;
-mod certs;
 mod checkpoint;
 mod copy;
-pub mod data;
 mod dev;
 mod each;
-mod end;
-mod fault;
 mod input;
 mod inspect;
-mod leader;
 mod manual;
-mod members;
-mod moment;
 mod names;
-mod notices;
 pub mod parts;
 mod progress;
 mod read;
 mod recover;
 mod restore;
-mod services;
-mod setup;
-mod status;
 mod tail;
-mod top;
-mod trim;
 mod unused;
-mod upgrade;
 mod verify;
 
 pub use archive::window::{Expirer, Window};
@@ -54,6 +39,9 @@ use loglog_cli_bench::Bench;
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{EXIT_CODES, Outcome, Stop};
 use loglog_cli_common::{arguments, online, signals, tell};
+use loglog_cli_manage::{
+    actors, certs, data, end, fault, leader, members, services, setup, status, top, trim, upgrade,
+};
 
 /// Appends to a log, reads it, and manages its nodes
 #[derive(Parser)]

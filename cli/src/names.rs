@@ -3,6 +3,7 @@
 use clap::Subcommand;
 use loglog_cli_common::connect::{Endpoints, stop, stop_change};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::moment;
 use loglog_cli_common::output::Output;
 use loglog_cli_common::table::{quoted, table};
 use loglog_cli_common::tell;
@@ -10,7 +11,6 @@ use loglog_client::{Client, Cursor, Error, Holds, Name, Offset};
 use loglog_proto::parts::service_of;
 
 use crate::append::receipt::is_receipt_of;
-use crate::moment;
 use crate::read::{From, explain};
 
 #[derive(Subcommand)]

@@ -7,14 +7,14 @@ use std::task::Poll;
 use std::time::SystemTime;
 
 use futures_util::{StreamExt, poll};
+use loglog_cli_common::moment;
+use loglog_cli_common::notices::wait_for_log;
 use loglog_client::service::untyped::hold_name;
 use loglog_client::{Client, Ends, Entry, Error, ServiceError};
 use loglog_proto::limits::{ENTRY_BYTES_MAX, READ_BYTES_MAX};
 use loglog_proto::{Length, Offset};
 
 use crate::checkpoint::Checkpoint;
-use crate::moment;
-use crate::notices::wait_for_log;
 use boundary::{Surroundings, surroundings};
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};

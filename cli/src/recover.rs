@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::identity::draw_identity;
 use loglog_cli_common::output::Output;
 use loglog_cli_common::table::grouped;
 use loglog_cli_common::tell;
+use loglog_proto::Offset;
 use loglog_proto::limits::WRITER_MEMORY;
-use loglog_proto::{ClusterId, Incarnation, Offset};
 use loglog_storage::{BackupError, Finding, NewClusterError, new_cluster, newest};
 use serde_json::json;
 
@@ -33,15 +34,6 @@ pub(crate) struct Args {
     /// Print the result as JSON
     #[arg(long)]
     json: bool,
-}
-
-/// Ids that no old node or client knows.
-pub(crate) fn draw_identity(old: ClusterId) -> (ClusterId, Incarnation) {
-    loop {
-        if let Some(ids) = old.descendant(rand::random()).zip(Incarnation::new(rand::random())) {
-            return ids;
-        }
-    }
 }
 
 pub(crate) fn run(args: &Args) -> Outcome {

@@ -13,6 +13,9 @@ use indicatif::ProgressBar;
 use loglog::units::about_bytes;
 use loglog_archive::{Archive, Origin, Scanned};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::identity::draw_identity;
+use loglog_cli_common::identity::normal_url;
+use loglog_cli_common::moment;
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::table::grouped;
 use loglog_cli_common::tell;
@@ -30,11 +33,9 @@ use tokio::runtime::Handle;
 use self::target::Target;
 use crate::archive::controls::{self, Hold};
 use crate::archive::needs::{Loss, Needs};
-use crate::archive::normal_url;
-use crate::moment;
 use crate::parts::restored;
 use crate::progress::progress;
-use crate::recover::{draw_identity, warn_of_missing_names};
+use crate::recover::warn_of_missing_names;
 
 mod target;
 
@@ -204,7 +205,7 @@ async fn make(
         let _ = std::fs::remove_file(&origin_file);
         if let Some(origin) = &origin {
             pin(origin, cluster).await?;
-            crate::certs::write(&origin_file, &json!(origin).to_string(), 0o600)?;
+            loglog_cli_manage::certs::write(&origin_file, &json!(origin).to_string(), 0o600)?;
         }
         job.restore(segments, member).await
     };
@@ -253,7 +254,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
     let (restored, archive, target) = while_pinned(&args.url, restoring).await?;
     let Restored { cluster, range: Range { start, end }, entries, losses, origin } = restored;
     if args.config.is_some() {
-        crate::certs::write(&target.dir.join(restored::FILE), "", 0o600)?;
+        loglog_cli_manage::certs::write(&target.dir.join(restored::FILE), "", 0o600)?;
     }
     let (mut output, dir, node) = (Output::new(), target.dir.display(), target.node);
     // Expiry keeps all that the nodes had, and they had all names.

@@ -3,14 +3,15 @@
 use futures_util::StreamExt;
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::moment;
+use loglog_cli_common::notices::wait_for_log;
 use loglog_cli_common::signals;
 use loglog_client::{Client, Ends};
 use loglog_proto::Offset;
 
 use crate::checkpoint::Checkpoint;
-use crate::notices::wait_for_log;
+use crate::each;
 use crate::read::{self, FormArgs, From, Wanted, no_leader};
-use crate::{each, moment};
 
 #[derive(clap::Args)]
 #[command(after_help = moment::HELP)]

@@ -1,4 +1,4 @@
-//! What the commands of `loglog` share with its benchmarks: connections, exit codes and output.
+//! What the commands of `loglog` share: connections, times, exit codes and output.
 //!
 //! This crate is internal and makes no promise: any version may change it. Use `loglog-client`.
 
@@ -10,6 +10,9 @@ pub mod connect;
 pub mod exit;
 pub mod gateway;
 pub mod gateway_http;
+pub mod identity;
+pub mod moment;
+pub mod notices;
 pub mod output;
 pub mod signals;
 pub mod statuses;

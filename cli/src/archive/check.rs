@@ -3,6 +3,7 @@
 use loglog::units::about_bytes;
 use loglog_archive::{Archive, ArchiveError, Scanned};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::notices::Notices;
 use loglog_cli_common::output::Output;
 use loglog_cli_common::table::{counted, facts};
 use loglog_proto::{Length, Offset};
@@ -10,7 +11,6 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use super::needs::{Loss, Needs};
-use crate::notices::Notices;
 use crate::progress::progress;
 
 /// Checks every byte of an archive, and prints the SHA-256 of its log up to `to`.

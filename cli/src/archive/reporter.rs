@@ -184,7 +184,8 @@ impl Reporter {
         report.summary = format!("every {every}, with the cursor {}", report.cursor);
         let losses = [hole, state.lack.clone(), state.damage.clone()];
         if let Some(time) = state.reaches.filter(|_| losses.iter().all(Option::is_none)) {
-            report.summary += &format!("; a restore reaches up to {}", crate::moment::in_utc(time));
+            report.summary +=
+                &format!("; a restore reaches up to {}", loglog_cli_common::moment::in_utc(time));
         }
         let others = [standstill, state.takeover.clone(), state.expiry.clone()];
         report.set_troubles(losses.into_iter().chain(others).flatten().collect());

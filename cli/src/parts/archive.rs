@@ -55,7 +55,8 @@ pub(super) struct Archiving {
 
 /// The archive's URL. That of a folder is its whole path.
 pub(crate) fn url_of(config: &ArchiveConfig) -> Result<String, String> {
-    crate::archive::normal_url(&config.url).map_err(|error| format!("archive.url: {error}"))
+    loglog_cli_common::identity::normal_url(&config.url)
+        .map_err(|error| format!("archive.url: {error}"))
 }
 
 impl Archiving {

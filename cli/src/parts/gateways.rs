@@ -95,7 +95,7 @@ pub(super) fn of(
 }
 
 fn topic_defaults(settings: &[String]) -> Result<Vec<String>, String> {
-    let plain = settings.iter().map(|it| crate::data::topics::without_unit(it));
+    let plain = settings.iter().map(|it| loglog_cli_manage::data::topics::without_unit(it));
     plain.collect::<Result<_, _>>().map_err(|why| format!("kafka.topic_defaults: {why}"))
 }
 

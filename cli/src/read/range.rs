@@ -6,12 +6,11 @@ use std::time::SystemTime;
 use loglog::logging::rfc3339;
 use loglog_cli_common::connect::stop;
 use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::moment;
 use loglog_cli_common::output::Form;
 use loglog_cli_common::tell;
 use loglog_client::{Client, Ends, Error};
 use loglog_proto::{Length, Offset};
-
-use crate::moment;
 
 /// Where to begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use loglog::config::Sources;
 use loglog_archive::Archive;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::identity::normal_url;
 use loglog_proto::{ClusterId, NodeId};
 use loglog_storage::{OsVfs, Vfs};
-
-use crate::archive::normal_url;
 
 pub(super) struct Target {
     pub(super) disk: Arc<dyn Vfs>,

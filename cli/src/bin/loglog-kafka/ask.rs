@@ -5,9 +5,9 @@ use std::io::{self, Write as _, stdout};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use loglog_cli::data::{groups, topics};
 use loglog_cli_common::exit::Stop;
 use loglog_cli_common::gateway_http::GatewayAt;
+use loglog_cli_manage::data::{groups, topics};
 use loglog_kafka::Address;
 use loglog_platform::read_token;
 use loglog_platform::tls::CredentialsDir;

@@ -8,9 +8,9 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use loglog::logging::{LevelSpec, LogFormat, Logging};
-use loglog_cli::data::topics::without_unit;
 use loglog_cli_common::gateway::{self, LogArgs};
 use loglog_cli_common::{signals, tell};
+use loglog_cli_manage::data::topics::without_unit;
 use loglog_kafka::{Options, Server};
 
 /// The C library's allocator gives large buffers back to the system after each request.

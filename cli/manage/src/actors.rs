@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     /// Show only this actor, in full
     name: Option<String>,
 
@@ -72,7 +72,7 @@ struct Quantiles {
     max: u64,
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let path = match &args.name {
         Some(name) => format!("/api/actors/{}", in_path(name)),
         None => "/api/actors".to_owned(),

@@ -17,13 +17,13 @@ const EVERY: Duration = Duration::from_millis(100);
 const ASK_AGAIN: Duration = Duration::from_secs(2);
 
 #[derive(Subcommand)]
-pub(crate) enum Leader {
+pub enum Leader {
     /// Make a voter the leader, and wait until it has taken over
     Move(Move),
 }
 
 #[derive(clap::Args)]
-pub(crate) struct Move {
+pub struct Move {
     /// The voter's node id
     #[arg(value_name = "ID", value_parser = node_id)]
     node: NodeId,
@@ -37,7 +37,7 @@ pub(crate) struct Move {
     how: How,
 }
 
-pub(crate) async fn run(what: Leader, at: &Endpoints) -> Outcome {
+pub async fn run(what: Leader, at: &Endpoints) -> Outcome {
     let Leader::Move(args) = what;
     let client = at.connect().await?;
     if args.how.dry_run {

@@ -4,7 +4,7 @@
 mod clean;
 mod cuts;
 pub mod groups;
-pub(crate) mod streams;
+pub mod streams;
 pub mod topics;
 
 use std::fmt::Display;
@@ -180,7 +180,7 @@ impl Consent {
 fn time_cell(value: &Value) -> String {
     let time =
         value.as_u64().map(|it| std::time::UNIX_EPOCH + Duration::from_millis(it / 1000 * 1000));
-    time.map_or_else(|| "-".to_owned(), crate::moment::in_utc)
+    time.map_or_else(|| "-".to_owned(), loglog_cli_common::moment::in_utc)
 }
 
 /// The table of the deleted topics or streams, with the `field` that tells those of one name apart.

@@ -17,7 +17,7 @@ use super::{
 };
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     #[command(flatten)]
     asking: Asking,
     #[command(subcommand)]
@@ -119,7 +119,7 @@ impl Wanted {
     }
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let gateway = args.asking.find(PartKind::Kafka, at).await?;
     match args.what {
         What::Clean(clean) => super::clean::run(clean, &gateway, PartKind::Kafka, at).await,

@@ -11,12 +11,12 @@ use loglog_proto::response::{MemberAddress, Status};
 use crate::members::{How, ask, show, tell};
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     #[command(flatten)]
     how: How,
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
     if !args.how.json {
         let members = client.welcome().await.map_err(|error| stop(&error))?.members;

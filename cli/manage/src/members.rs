@@ -13,7 +13,7 @@ use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::Outcome;
 
 #[derive(Subcommand)]
-pub(crate) enum Members {
+pub enum Members {
     /// Show the members, and how much of the log each one has
     List(List),
     /// Add a node as a learner, and promote it to a voter once it has caught up
@@ -35,14 +35,14 @@ pub(crate) enum Members {
 }
 
 #[derive(clap::Args)]
-pub(crate) struct List {
+pub struct List {
     /// Print as JSON
     #[arg(long)]
     json: bool,
 }
 
 #[derive(clap::Args)]
-pub(crate) struct One {
+pub struct One {
     /// The member's node id
     #[arg(value_name = "ID", value_parser = node_id)]
     node: NodeId,
@@ -52,7 +52,7 @@ pub(crate) struct One {
 }
 
 #[derive(clap::Args)]
-pub(crate) struct Add {
+pub struct Add {
     /// The new node's id, the same as its node.id
     #[arg(value_name = "ID", value_parser = node_id)]
     node: NodeId,
@@ -73,7 +73,7 @@ pub(crate) struct Add {
 }
 
 #[derive(clap::Args)]
-pub(crate) struct Replace {
+pub struct Replace {
     /// The member's node id, which the new node must have, too
     #[arg(value_name = "ID", value_parser = node_id)]
     node: NodeId,
@@ -93,7 +93,7 @@ pub(crate) struct Replace {
     how: How,
 }
 
-pub(crate) async fn run(what: Members, at: &Endpoints) -> Outcome {
+pub async fn run(what: Members, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
     match what {
         Members::List(args) => {

@@ -10,14 +10,14 @@ use std::time::Duration;
 use loglog_actors::settings::units::parse_age;
 use loglog_archive::Archive;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::identity::draw_identity;
+use loglog_cli_common::identity::normal_url;
 use loglog_cli_common::output::{Output, after_change};
 use loglog_proto::{ClusterId, NodeId};
 
 use self::earlier::Earlier;
 use self::environment::Environment;
-use crate::archive::normal_url;
 use crate::certs::{self, DAYS};
-use crate::recover::draw_identity;
 
 mod earlier;
 mod environment;
@@ -37,7 +37,7 @@ const KEPT: &str = "The hosts' loglogd.toml and access.toml come from the old fo
 
 #[derive(clap::Args)]
 #[command(after_help = "The steps after it: docs/operations/cluster.md.")]
-pub(crate) struct Args {
+pub struct Args {
     /// The names or IP addresses by which clients and nodes reach each host: one, three or five
     #[arg(required = true, num_args = 1..=7)]
     hosts: Vec<String>,
@@ -101,7 +101,7 @@ struct Ports {
     streams: u16,
 }
 
-pub(crate) async fn run(mut args: Args) -> Outcome {
+pub async fn run(mut args: Args) -> Outcome {
     let hosts: Vec<String> = args.hosts.iter().map(|it| it.trim().to_owned()).collect();
     args.check(&hosts)?;
     let earlier = args.like.as_deref().map(Earlier::read).transpose()?;

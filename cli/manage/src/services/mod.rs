@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::data::Consent;
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     /// Print as JSON
     #[arg(long, global = true)]
     json: bool,
@@ -136,7 +136,7 @@ impl Ordered {
     }
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let log = at.connect().await?;
     let changes = !matches!(args.what, What::List | What::Describe(_) | What::History(_));
     let Shown(value, text) = match args.what {

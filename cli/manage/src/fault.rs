@@ -4,7 +4,7 @@ use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::Outcome;
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     /// The actor's name, as `loglog status` shows it
     actor: String,
 
@@ -12,7 +12,7 @@ pub(crate) struct Args {
     how: String,
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
     client.fault(args.actor, args.how).await.map_err(|error| stop(&error))
 }

@@ -6,7 +6,7 @@ use loglog_cli_common::output::Output;
 use serde_json::json;
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     /// Ask the leader and a majority, so that the answer covers everything acknowledged before
     #[arg(long)]
     linearizable: bool,
@@ -16,7 +16,7 @@ pub(crate) struct Args {
     json: bool,
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
     let ends = if args.linearizable { client.ends().await } else { client.known_ends().await };
     let log = ends.map_err(|error| stop(&error))?;

@@ -4,18 +4,18 @@ use std::cell::Cell;
 use std::fmt::Display;
 use std::time::{Duration, Instant};
 
+use crate::exit::{Exit, Outcome, Stop};
+use crate::{signals, tell};
 use indicatif::ProgressBar;
-use loglog_cli_common::exit::{Exit, Outcome, Stop};
-use loglog_cli_common::{signals, tell};
 
 /// A trouble that lasts is told again after this time.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
 /// Short, since a link may be up only for a moment.
-pub(crate) const RETRY_WAIT: Duration = Duration::from_millis(200);
+pub const RETRY_WAIT: Duration = Duration::from_millis(200);
 
 /// Repeats the `start` of a command that runs until a signal, while the log is unavailable. `None`
 /// if the signal comes first. The command must listen for it.
-pub(crate) async fn wait_for_log<T>(start: impl AsyncFnMut() -> Outcome<T>) -> Outcome<Option<T>> {
+pub async fn wait_for_log<T>(start: impl AsyncFnMut() -> Outcome<T>) -> Outcome<Option<T>> {
     let notices = Notices::new(&ProgressBar::hidden());
     tokio::select! {
         started = notices.retry(Duration::MAX, start) => {
@@ -26,22 +26,22 @@ pub(crate) async fn wait_for_log<T>(start: impl AsyncFnMut() -> Outcome<T>) -> O
 }
 
 /// Reports one kind of trouble without flooding standard error.
-pub(crate) struct Notices {
+pub struct Notices {
     bar: ProgressBar,
     told: Cell<Option<Instant>>,
     is_open: Cell<bool>,
 }
 
 impl Notices {
-    pub(crate) fn new(bar: &ProgressBar) -> Self {
+    pub fn new(bar: &ProgressBar) -> Self {
         Self { bar: bar.clone(), told: Cell::new(None), is_open: Cell::new(false) }
     }
 
-    pub(crate) fn always(&self, message: impl Display) {
+    pub fn always(&self, message: impl Display) {
         self.bar.suspend(|| tell!("loglog: {message}"));
     }
 
-    pub(crate) fn trouble(&self, message: impl Display) {
+    pub fn trouble(&self, message: impl Display) {
         if self.told.get().is_none_or(|told| told.elapsed() >= REPEAT_AFTER) {
             self.told.set(Some(Instant::now()));
             self.is_open.set(true);
@@ -50,14 +50,14 @@ impl Notices {
     }
 
     /// Says that the last trouble is over, if it was told.
-    pub(crate) fn recovered(&self, message: impl Display) {
+    pub fn recovered(&self, message: impl Display) {
         if self.is_open.replace(false) {
             self.always(message);
         }
     }
 
     /// Repeats `attempt` while it finds something unavailable, until it has failed for `limit`.
-    pub(crate) async fn retry<T>(
+    pub async fn retry<T>(
         &self,
         limit: Duration,
         mut attempt: impl AsyncFnMut() -> Outcome<T>,

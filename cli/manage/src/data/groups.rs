@@ -4,16 +4,16 @@ use std::time::UNIX_EPOCH;
 
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::moment;
 use loglog_cli_common::output::after_change;
 use loglog_cli_common::table::{counted, facts, grouped, quoted, table};
 use loglog_client::PartKind;
 use serde_json::Value;
 
 use super::{Asking, Consent, Query, cell, cuts, fields, number, pairs, rows};
-use crate::moment;
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     #[command(flatten)]
     asking: Asking,
     #[command(subcommand)]
@@ -77,7 +77,7 @@ fn target(text: &str) -> Result<String, String> {
     Ok(format!("@{}", time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis()))
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let gateway = args.asking.find(PartKind::Kafka, at).await?;
     match args.what {
         What::List => gateway.print(&gateway.get("/groups", &Query::default()).await?, list),

@@ -17,7 +17,7 @@ use crate::members::{How, ask, show};
 const CLOCKS_DIFFER_MAX: Duration = Duration::from_secs(60);
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     /// Remove the segments that end at or before this offset. A reader that has read all entries
     /// before the offset can still continue. Each new leader begins a segment, so `end` may remove
     /// every entry. It stops at a hold, such as that of a gateway
@@ -52,7 +52,7 @@ impl FromStr for Before {
     }
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
     let before = match (args.before, args.older_than) {
         (Some(before), _) => before,

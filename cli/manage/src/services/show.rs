@@ -3,6 +3,7 @@
 use loglog::units::about_bytes;
 use loglog_cli_common::connect::stop;
 use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::moment::in_utc;
 use loglog_cli_common::table::{facts, quoted, table};
 use loglog_client::service::untyped::{Description, Operator, OrderError, StoredSnapshot};
 use loglog_client::{Client, PartStatus, ServiceError, Trouble};
@@ -10,7 +11,6 @@ use loglog_proto::parts::service_of;
 use serde_json::{Value, json};
 
 use super::{Shown, failure, open};
-use crate::moment::in_utc;
 
 /// A service as far as it can be seen.
 struct Seen {

@@ -2,11 +2,11 @@
 
 use std::time::UNIX_EPOCH;
 
+use loglog_cli_common::moment;
 use loglog_cli_common::tell;
 use serde_json::Value;
 
 use super::{fields, time_cell};
-use crate::moment;
 
 /// An offset of the log or a time, as the gateway takes it.
 pub(super) fn moment(text: &str) -> Result<String, String> {

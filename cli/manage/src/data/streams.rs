@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::{Asking, Consent, Gateway, Query, WAIT, cell, deleted_table, if_found, number, rows};
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     #[command(flatten)]
     asking: Asking,
     #[command(subcommand)]
@@ -53,7 +53,7 @@ enum What {
     Clean(super::clean::Args),
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let gateway = args.asking.find(PartKind::Streams, at).await?;
     match args.what {
         What::Clean(clean) => super::clean::run(clean, &gateway, PartKind::Streams, at).await,

@@ -4,15 +4,15 @@ use std::path::Path;
 use std::sync::Once;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use crate::tell;
 use chrono::{
     DateTime, Days, FixedOffset, Local, NaiveDate, NaiveDateTime, NaiveTime, TimeDelta, TimeZone,
     Utc,
 };
 use loglog::units::parse_duration;
-use loglog_cli_common::tell;
 
 /// For the help of commands that take a time.
-pub(crate) const HELP: &str = "\
+pub const HELP: &str = "\
 A time is '2 hours ago', yesterday, 'today 09:00', 2026-12-01, '2026-12-01 09:00', or @ and \
 seconds since 1970. It is in this machine's time zone (TZ), unless it ends with Z, UTC or an \
 offset such as +02:00. Times are printed in UTC.";
@@ -27,7 +27,7 @@ const ZONE_FOLDERS: [&str; 4] =
 /// Parses what [`HELP`] describes. A duration counts back from now, also without `ago`.
 ///
 /// Warns on standard error if the result is probably not what was meant.
-pub(crate) fn parse(text: &str) -> Result<SystemTime, String> {
+pub fn parse(text: &str) -> Result<SystemTime, String> {
     static ZONE_WARNING: Once = Once::new();
     let (text, now) = (text.trim(), Local::now());
     let time = parse_at(text, &now)?;
@@ -53,7 +53,7 @@ pub(crate) fn parse(text: &str) -> Result<SystemTime, String> {
 }
 
 /// For messages. It takes every result of [`parse`], also one that no calendar reaches.
-pub(crate) fn in_utc(time: SystemTime) -> String {
+pub fn in_utc(time: SystemTime) -> String {
     let seconds = unix_seconds(time);
     match i64::try_from(seconds).ok().and_then(|it| DateTime::from_timestamp(it, 0)) {
         _ if time < UNIX_EPOCH => "a time before 1970".to_owned(),

@@ -30,7 +30,7 @@ use crate::members::node_id;
 
 const DAY: Duration = Duration::from_secs(86_400);
 /// How long a certificate is valid by default.
-pub(crate) const DAYS: u32 = 365;
+pub const DAYS: u32 = 365;
 /// Names the restored cluster that an authority serves in place of the one in its certificate.
 pub(crate) const CLUSTER_FILE: &str = "cluster";
 const CA_DAYS: u32 = 3650;
@@ -39,7 +39,7 @@ const PASSWORD_BYTES_MAX: usize = 4096;
 const BEFORE: Duration = Duration::from_secs(3600);
 
 #[derive(Subcommand)]
-pub(crate) enum Certs {
+pub enum Certs {
     /// Make a cluster's certificate authority, which signs all other certificates
     New {
         #[command(flatten)]
@@ -53,8 +53,8 @@ pub(crate) enum Certs {
         /// The node's number (node.id)
         #[arg(value_parser = node_id)]
         node: NodeId,
-        /// Names or IP addresses by which browsers and Prometheus reach its admin endpoint. Clients
-        /// and nodes need none
+        /// Names or IP addresses by which browsers, Prometheus and the gateways' clients reach it.
+        /// Native clients and nodes need none
         hosts: Vec<String>,
         /// The cluster's id, if it has changed since `loglog certs new`, as after `loglog recover`
         #[arg(long, value_name = "ID")]
@@ -109,21 +109,21 @@ pub(crate) enum Certs {
 }
 
 #[derive(clap::Args)]
-pub(crate) struct At {
+pub struct At {
     /// The directory with the certificate authority and the folders of nodes and clients
     #[arg(long, value_name = "DIR", default_value = "./certs")]
     dir: PathBuf,
 }
 
 #[derive(clap::Args)]
-pub(crate) struct Valid {
+pub struct Valid {
     /// For how many days it is valid
     #[arg(long, value_name = "N", default_value_t = DAYS,
         value_parser = clap::value_parser!(u32).range(1..=3650))]
     days: u32,
 }
 
-pub(crate) fn run(what: &Certs) -> Outcome {
+pub fn run(what: &Certs) -> Outcome {
     let made = match what {
         Certs::New { at, cluster } => new(&at.dir, *cluster),
         Certs::Node { node, hosts, cluster, at, valid } => {
@@ -144,7 +144,7 @@ pub(crate) fn run(what: &Certs) -> Outcome {
     output.flush()
 }
 
-pub(crate) fn issue_node(
+pub fn issue_node(
     dir: &Path,
     node: NodeId,
     cluster: Option<ClusterId>,
@@ -159,7 +159,7 @@ pub(crate) fn issue_node(
     authority.issue(&dir.join(format!("node-{node}")), &names, days)
 }
 
-pub(crate) fn issue_client(dir: &Path, name: &str, hosts: &[String], days: u32) -> Outcome<String> {
+pub fn issue_client(dir: &Path, name: &str, hosts: &[String], days: u32) -> Outcome<String> {
     check_client(name)?;
     check_hosts(hosts)?;
     if name.parse::<IpAddr>().is_ok() {
@@ -193,7 +193,7 @@ fn authority_name(cluster: ClusterId) -> String {
     format!("ca.{cluster}.loglog")
 }
 
-pub(crate) fn new(dir: &Path, cluster: Option<ClusterId>) -> Outcome<String> {
+pub fn new(dir: &Path, cluster: Option<ClusterId>) -> Outcome<String> {
     let cluster = cluster.or_else(|| ClusterId::new(rand::random())).ok_or_else(|| {
         Stop::failed("the cluster's id cannot be 0: try again, or name one with --cluster")
     })?;
@@ -300,12 +300,12 @@ fn replaced(dir: &Path) -> String {
     }
 }
 
-pub(crate) fn draw_token(name: &str) -> String {
+pub fn draw_token(name: &str) -> String {
     format!("ll_{name}_{}", hex(&rand::random::<[u8; 32]>()))
 }
 
 /// What an access file says of a token.
-pub(crate) fn token_line(token: &str) -> String {
+pub fn token_line(token: &str) -> String {
     format!("token = \"sha256:{}\"", hex(&Sha256::digest(token.as_bytes())))
 }
 
@@ -439,7 +439,7 @@ fn describe(file: &Path) -> Result<(String, String), String> {
 }
 
 /// Puts a file in its place in one step, so that a node that reads it meanwhile finds it whole.
-pub(crate) fn write(path: &Path, text: &str, mode: u32) -> Outcome {
+pub fn write(path: &Path, text: &str, mode: u32) -> Outcome {
     let beside = path.with_extension("new");
     let written = || {
         // What a command that was stopped has left may have other permissions.

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 const PARTS_WAIT: Duration = Duration::from_secs(1);
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     /// Print as JSON
     #[arg(long)]
     json: bool,
@@ -37,7 +37,7 @@ pub(crate) struct Args {
 /// What the node at an address has said, or why it has not, if that is known.
 type Answer = Result<Said, Option<String>>;
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
     let welcome = client.welcome().await.map_err(|error| stop(&error))?;
     let mut output = Output::new();

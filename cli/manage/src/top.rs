@@ -20,10 +20,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
-use crate::notices::wait_for_log;
 use loglog_cli_common::admin::AdminAt;
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
+use loglog_cli_common::notices::wait_for_log;
 use loglog_cli_common::output::Output;
 use loglog_cli_common::signals;
 use sample::Sample;
@@ -34,7 +34,7 @@ use view::View;
 const INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(clap::Args)]
-pub(crate) struct Args {
+pub struct Args {
     #[command(flatten)]
     admin: AdminAt,
 
@@ -47,7 +47,7 @@ pub(crate) struct Args {
     json: bool,
 }
 
-pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
+pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let is_live = !args.json && !args.once && std::io::stdout().is_terminal();
     let admins = match args.admin.all(at).await {
         Err(Stop::Failure(Exit::Unavailable, _)) if is_live => {
