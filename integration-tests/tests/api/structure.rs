@@ -144,7 +144,7 @@ fn all_programs_belong_to_one_package() {
 fn the_table_of_troubles_has_exactly_the_codes_of_the_source() {
     let root = crate::kit::root();
     let (mut files, mut made) = (Vec::new(), BTreeSet::new());
-    for entry in std::fs::read_dir(root).unwrap() {
+    for entry in [root, &root.join("cli")].into_iter().flat_map(|it| it.read_dir().unwrap()) {
         let source = entry.unwrap().path().join("src");
         if source.is_dir() {
             find("rs", &source, &mut files);
