@@ -95,7 +95,11 @@ fn one_name_takes_neither_all_waiting_reads_nor_the_places_of_others() {
     let (mut orders, _) = known(node.address(), &certs.client("orders"));
     let mallory = certs.client("mallory");
     let mut greedy: Vec<_> = (0..150).map(|_| known(node.address(), &mallory).0).collect();
-    greedy.retain_mut(|client| client.try_ask(hello(None)).is_ok());
+    // A connection that has lost its slot may still answer until its own thread has closed it.
+    until("the replaced ones are closed", DEADLINE, || {
+        greedy.retain_mut(|client| client.try_ask(hello(None)).is_ok());
+        greedy.len() < 80
+    });
     assert_eq!(greedy.len(), 79);
     let waiting: usize = greedy.iter_mut().map(let_reads_wait).sum();
     assert_eq!(waiting, 32_768 + 79 * 16, "half of what is shared, and each connection's own");
