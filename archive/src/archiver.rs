@@ -326,7 +326,7 @@ impl Archiver {
     /// `base` by then, and a cursor before the log's start holds nothing. So it goes back only if the
     /// archive lacks what it has passed.
     async fn move_cursor(&self, base: Offset) -> Result<(), Error> {
-        let saved = self.log.find_cursor(&self.cursor).await?.map(|it| it.at());
+        let saved = self.log.look_up_cursor(&self.cursor).await?;
         if let Some(saved) = saved.filter(|saved| *saved > base) {
             let listed = self.store.list(base).await.map_err(|error| {
                 Error::Refused(Refusal::new(Code::Unavailable, error.to_string()))

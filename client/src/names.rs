@@ -145,6 +145,17 @@ impl Client {
         }
     }
 
+    /// Where a cursor stands. Unlike [`Client::find_cursor`], this works while the disks are full,
+    /// so it is for those who free them.
+    ///
+    /// # Errors
+    /// As [`Client::names`].
+    #[doc(hidden)]
+    pub async fn look_up_cursor(&self, name: &str) -> Result<Option<Offset>, Error> {
+        let found = self.names().await?.into_iter().find(|it| it.name == name);
+        Ok(found.and_then(|it| it.offset).map(Offset::new))
+    }
+
     async fn open_cursor(
         &self,
         name: &str,

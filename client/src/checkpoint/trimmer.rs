@@ -245,10 +245,7 @@ impl Trimmer {
             if all.iter().any(|it| it.1 == *name) {
                 continue;
             }
-            let now = match log.find_cursor(name).await {
-                Err(error) if error.is_retryable() => return Err(error),
-                found => found.ok().flatten().map(|it| it.at()),
-            };
+            let now = log.look_up_cursor(name).await?;
             all.extend(now.map(|at| (at.max(holds.start), name.clone())));
         }
         all.sort_unstable();
