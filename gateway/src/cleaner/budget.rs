@@ -14,11 +14,12 @@ const LOW_PARTS: u64 = 10;
 pub enum Purpose {
     /// Clients' data.
     Data,
-    /// Gathering, merging and compaction. They only add to the log until its start is trimmed.
+    /// Gathering, merging, compaction, and checkpoints far ahead of the hold. They only add to the
+    /// log until its start is trimmed.
     Tidying,
     /// Clients' other commands, such as commits of offsets. Those that delete need no budget.
     Commands,
-    /// What lets the hold move: copies from the log's start, and checkpoints.
+    /// What lets the hold move: copies from the log's start, and checkpoints near it.
     Freeing,
 }
 

@@ -362,9 +362,13 @@ impl Facts {
         // Otherwise the services' checkpoints would cause each other.
         let since = self.holds.end.get().saturating_sub(at.get());
         let distance = since.saturating_sub(saved.checkpoint_bytes_since).max(self.deleted_bytes);
-        let is_due = distance >= self.sizes.checkpoint_distance(plan.pace.thinned(bytes))
-            || replay_from < plan.copies.before.max(self.wished.checkpoint);
-        let fits = plan.budget.allows(Purpose::Freeing, self.holds.end + Length::new(bytes));
+        let is_needed = replay_from < plan.copies.before.max(self.wished.checkpoint);
+        let is_due =
+            is_needed || distance >= self.sizes.checkpoint_distance(plan.pace.thinned(bytes));
+        // Behind much live data it frees nothing, and would take the room in which that moves.
+        let frees = is_needed || replay_from < plan.hold + Length::new(self.sizes.ahead());
+        let purpose = if frees { Purpose::Freeing } else { Purpose::Tidying };
+        let fits = plan.budget.allows(purpose, self.holds.end + Length::new(bytes));
         // While the cursor cannot be saved, each would be in vain.
         is_due && fits && first <= self.held.cursor && !self.has_inherited
     }

@@ -350,3 +350,13 @@ fn deleting_much_causes_a_checkpoint_so_that_the_archive_can_let_it_go() {
         |deleted_bytes| plan(&Facts { deleted_bytes, ..facts(2000) }, Vec::new()).writes_checkpoint;
     assert_eq!([writes(999), writes(1000)], [false, true]);
 }
+
+#[test]
+fn policy_4_on_full_disks_a_checkpoint_waits_while_much_live_data_lies_before_it() {
+    let writes = |live: Range<u64>, free| {
+        let facts = Facts { saved: saved(20_000), ..facts(22_000) }.with_free(free, free);
+        plan(&facts, spread(live, 10)).writes_checkpoint
+    };
+    assert_eq!([2499, 2500].map(|free| writes(0..10_000, free)), [false, true]);
+    assert!(writes(19_000..20_000, 1000));
+}
