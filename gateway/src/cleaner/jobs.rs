@@ -114,7 +114,11 @@ async fn rewrite<P: Wanted>(
         Bodies::Left => Ok(run.loose.clone()),
     };
     let mut ahead = BTreeMap::<SequenceId, (Run, Vec<Row>)>::new();
-    while written < bytes_max && cleaner.may_write(purpose) {
+    // While trims are blocked, all gateways take over. They then begin with the same rows, so each
+    // stops at an entry of another, and the next round is that of the last writer.
+    let seen = || cleaner.observed.lock().works;
+    let mut known = seen();
+    while written < bytes_max && cleaner.may_write(purpose) && seen() <= known {
         let runs = next_runs(service, &mut wanted, &choose, sizes);
         if runs.is_empty() {
             break;
@@ -138,6 +142,7 @@ async fn rewrite<P: Wanted>(
         let (bytes, next_rows) = tokio::join!(append(cleaner, rewrites, rows, sizes), reading);
         let bytes = bytes?;
         written += bytes;
+        known += 1;
         if purpose == Purpose::Freeing {
             cleaner.totals.lock().copied_bytes += bytes;
         }

@@ -6,8 +6,10 @@ use loglog_client::{Entry, Offset};
 #[derive(Debug, Default)]
 pub(super) struct Observed {
     pub(super) owners: Owners,
-    /// The last block or checkpoint of this service, by any gateway.
-    pub(super) work_at: Offset,
+    /// The end of the last block or checkpoint of this service, by any gateway.
+    pub(super) work_end: Offset,
+    /// How many entries have had blocks or pieces of its checkpoints.
+    pub(super) works: u64,
     /// This service's newest checkpoint, whole or not, and its bytes so far.
     pub(super) checkpoint: Option<(Checkpoint, u64)>,
     /// Of all services' checkpoints, since that one began.
@@ -25,7 +27,8 @@ impl Observed {
         }
         let Some(named) = named else { return };
         if named.service == service {
-            self.work_at = entry.offset;
+            self.work_end = entry.end;
+            self.works += 1;
         }
         if let Some(Piece { of, position, data, .. }) = Piece::of(entry, service) {
             self.checkpoint = Some((of, position.saturating_add(data.len() as u64)));

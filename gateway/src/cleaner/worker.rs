@@ -439,19 +439,19 @@ impl<S: Tenant> Worker<S> {
     /// Whether this gateway has written the last block or checkpoint, or an operator has asked it.
     fn cleans(&self) -> bool {
         let cleaner = self.service.cleaner();
-        let work_at = cleaner.observed.lock().work_at;
-        work_at <= *cleaner.own_work_end.lock() || !self.wishes.is_empty()
+        let work_end = cleaner.observed.lock().work_end;
+        work_end <= *cleaner.own_work_end.lock() || !self.wishes.is_empty()
     }
 
     /// Whether this gateway cleans, or has waited long enough for the one that does.
     fn may_work(&mut self, is_due: bool, look: &Look) -> bool {
         let cleaner = self.service.cleaner();
-        let work_at = cleaner.observed.lock().work_at;
+        let work_end = cleaner.observed.lock().work_end;
         if self.cleans() {
             self.takeover = None;
             return true;
         }
-        let signs = [work_at, look.facts.held.hold, look.facts.holds.start];
+        let signs = [work_end, look.facts.held.hold, look.facts.holds.start];
         self.takeover.take_if(|(_, before)| !is_due || *before != signs);
         let (since, _) = self.takeover.get_or_insert((Instant::now(), signs));
         let patience = match look.survey.is_crowded {
@@ -460,7 +460,7 @@ impl<S: Tenant> Worker<S> {
         };
         let takes_over = is_due && since.elapsed() >= patience;
         if takes_over {
-            *cleaner.own_work_end.lock() = work_at;
+            *cleaner.own_work_end.lock() = work_end;
         }
         takes_over
     }
