@@ -84,7 +84,10 @@ pub(crate) async fn churn(mut caller: Caller) -> Checked {
     for number in 0.. {
         let name = format!("scratch-{number}");
         let body = value(number, caller.chance.random_range(1..12_000));
-        insist(&mut caller, None, &Question { body, ..about("PUT", &name) }, &[200, 201]).await?;
+        let mut put = Question { body, ..about("PUT", &name) };
+        // Otherwise its bytes would stay live, so that the deletion can be undone.
+        put.headers.push(("stream-ttl", "5".to_owned()));
+        insist(&mut caller, None, &put, &[200, 201]).await?;
         insist(&mut caller, None, &about("DELETE", &name), &[204, 404]).await?;
         caller.note_progress();
         if !caller.goes_on(600).await {
