@@ -114,8 +114,8 @@ async fn rewrite<P: Wanted>(
         Bodies::Left => Ok(run.loose.clone()),
     };
     let mut ahead = BTreeMap::<SequenceId, (Run, Vec<Row>)>::new();
-    // While trims are blocked, all gateways take over. They then begin with the same rows, so each
-    // stops at an entry of another, and the next round is that of the last writer.
+    // While trims are blocked, all gateways take over, and would then copy the same rows. So this
+    // job ends once another gateway has written. The last writer does the next round.
     let seen = || cleaner.observed.lock().works;
     let mut known = seen();
     while written < bytes_max && cleaner.may_write(purpose) && seen() <= known {

@@ -8,7 +8,7 @@ pub(super) struct Observed {
     pub(super) owners: Owners,
     /// The end of the last block or checkpoint of this service, by any gateway.
     pub(super) work_end: Offset,
-    /// How many entries have had blocks or pieces of its checkpoints.
+    /// How many entries with this service's blocks or checkpoints this gateway has seen.
     pub(super) works: u64,
     /// This service's newest checkpoint, whole or not, and its bytes so far.
     pub(super) checkpoint: Option<(Checkpoint, u64)>,

@@ -365,7 +365,7 @@ impl Facts {
         let is_needed = replay_from < plan.copies.before.max(self.wished.checkpoint);
         let is_due =
             is_needed || distance >= self.sizes.checkpoint_distance(plan.pace.thinned(bytes));
-        // Behind much live data it frees nothing, and would take the room in which that moves.
+        // A checkpoint far ahead of the hold frees nothing, and takes the room that copies need.
         let frees = is_needed || replay_from < plan.hold + Length::new(self.sizes.ahead());
         let purpose = if frees { Purpose::Freeing } else { Purpose::Tidying };
         let fits = plan.budget.allows(purpose, self.holds.end + Length::new(bytes));

@@ -85,7 +85,7 @@ pub(crate) async fn churn(mut caller: Caller) -> Checked {
         let name = format!("scratch-{number}");
         let body = value(number, caller.chance.random_range(1..12_000));
         let mut put = Question { body, ..about("PUT", &name) };
-        // Otherwise its bytes would stay live, so that the deletion can be undone.
+        // Without a TTL, a deleted stream stays live for a day, since it can be restored.
         put.headers.push(("stream-ttl", "5".to_owned()));
         insist(&mut caller, None, &put, &[200, 201]).await?;
         insist(&mut caller, None, &about("DELETE", &name), &[204, 404]).await?;
