@@ -99,6 +99,20 @@ class Tier(Archived):
         self.assertGreater(node_metric(self.cluster, "start_offset"), 4_000_000)
         self.assertEqual(self.described("recent")["archived_bytes"], 0)
 
+    def test_the_pages_search_finds_records_in_the_archive_and_on_the_nodes(self):
+        self.begin("segment.bytes_max=256 KiB", "archive.serve=true")
+        self.fill(400, 20_000)
+        for offset in (3, 399):
+            found, before = [], ""
+            while before is not None:
+                path = f"/api/kafka/search?topic=clicks&text={offset:08}{before}"
+                status, body = ask_http(f"{self.cluster.host}:19301", path)
+                self.assertEqual(status, 200, body)
+                answer = json.loads(body)
+                found += [it["offset"] for it in answer["records"]]
+                before = answer["next"] and f"&before={answer['next']}"
+            self.assertEqual(found, [offset])
+
     def test_a_restore_from_the_hold_serves_older_records_and_takes_them_over(self):
         # The last 256 MiB are always restored.
         self.begin("segment.bytes_max=8 MiB", "archive.serve=true")
