@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::http;
+use crate::layout::reserve_port;
 
 /// How long the driver may take to start.
 const START: Duration = Duration::from_secs(60);
@@ -59,14 +60,17 @@ impl Browser {
             })
         };
         let (chromium, driver) = (program("chromium")?, program("chromedriver")?);
+        // With port 0 the driver gets a port that is free in IPv6, and exits if IPv4 uses it.
+        let port = reserve_port();
         let mut driver = Command::new(driver)
-            .arg("--port=0")
+            .arg(format!("--port={port}"))
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
             .expect("the driver starts");
-        let address = format!("127.0.0.1:{}", port(&mut driver));
+        await_start(&mut driver);
+        let address = format!("127.0.0.1:{port}");
         let profile = tempfile::tempdir().expect("a folder");
         let mut browser = Self {
             driver,
@@ -199,19 +203,22 @@ impl Drop for Browser {
     }
 }
 
-/// The driver chooses a port and names it in its first lines. The rest is read, too, so that it is
-/// never kept waiting.
-fn port(driver: &mut Child) -> u16 {
+/// The driver says in its first lines that it listens, or why it cannot. The rest is read, too, so
+/// that it is never kept waiting.
+fn await_start(driver: &mut Child) {
     let output = driver.stdout.take().expect("its output is ours");
     let (tell, told) = mpsc::channel();
     std::thread::spawn(move || {
         for line in BufReader::new(output).lines().map_while(Result::ok) {
-            if let Some((_, port)) = line.split_once("started successfully on port ") {
-                let _ = tell.send(port.trim_end_matches('.').parse().expect("a port"));
-            }
+            let _ = tell.send(line);
         }
     });
-    told.recv_timeout(START).expect("the driver names its port")
+    let mut last = String::new();
+    while !last.contains("started successfully") {
+        last = told
+            .recv_timeout(START)
+            .unwrap_or_else(|error| panic!("the driver does not start ({error}): {last}"));
+    }
 }
 
 fn find(program: &str) -> Option<PathBuf> {
