@@ -136,8 +136,9 @@ def paced(user, topic, rate, goes_on):
         latencies.append((time.monotonic() - record.latency(), record.latency()))
 
     for number in itertools.count():
-        while (early := began + number * len(VALUE) / rate - time.monotonic()) > 0:
-            producer.poll(early)
+        # A poll for less than a millisecond returns at once, and its loop would take a whole core.
+        time.sleep(max(0, began + number * len(VALUE) / rate - time.monotonic()))
+        producer.poll(0)
         while len(producer) * len(VALUE) > 512 * MIB:
             producer.poll(0.005)
         producer.produce(topic, VALUE, on_delivery=note)
