@@ -12,23 +12,38 @@ use crate::state::records;
 /// By the offsets of their blocks. Who finds one that is being read waits for that read.
 pub(crate) type Replays = Cache<Arc<OnceCell<Prepared>>>;
 
+/// Batches that are ready to be sent, one after the other.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Run {
+    pub(crate) bytes: Bytes,
+    /// They are counted while the batches get their offsets. A later walk over tiny batches would
+    /// take as long as all other work for an answer.
+    pub(crate) records: u64,
+}
+
 pub(crate) struct Prepared {
     /// One after the other, each with its offset.
     bytes: Bytes,
     batches: Vec<Place>,
+    /// The records before each batch, and last those of all.
+    records_before: Vec<u64>,
 }
 
 impl Prepared {
     pub(crate) fn of(Bodies { bytes, places }: Bodies) -> Self {
         // This copies only what the node or another read still shares.
         let (mut bytes, mut begin) = (BytesMut::from(bytes), 0);
+        let (mut records_before, mut records) = (Vec::with_capacity(places.len() + 1), 0);
         for &Place { base, end, .. } in &places {
+            records_before.push(records);
+            records += records::count_in(&bytes[begin..end]);
             if let Some(head) = bytes[begin..end].first_chunk_mut() {
                 *head = records::head(base, end - begin);
             }
             begin = end;
         }
-        Self { bytes: bytes.freeze(), batches: places }
+        records_before.push(records);
+        Self { bytes: bytes.freeze(), batches: places, records_before }
     }
 
     pub(crate) const fn bytes(&self) -> usize {
@@ -42,14 +57,15 @@ impl Prepared {
         offsets: &Range<i64>,
         bytes_max: usize,
         must_take: bool,
-    ) -> (Bytes, bool) {
+    ) -> (Run, bool) {
         let end_of = |count: usize| count.checked_sub(1).map_or(0, |last| self.batches[last].end);
         let first = self.batches.partition_point(|it| it.last < offsets.start);
         let wanted = self.batches[first..].partition_point(|it| it.base < offsets.end);
         let begin = end_of(first);
         let fitting = self.batches[first..].partition_point(|it| it.end - begin <= bytes_max);
         let count = fitting.max(must_take.into()).min(wanted);
-        (self.bytes.slice(begin..end_of(first + count)), count < wanted)
+        let records = self.records_before[first + count] - self.records_before[first];
+        (Run { bytes: self.bytes.slice(begin..end_of(first + count)), records }, count < wanted)
     }
 }
 
@@ -61,10 +77,15 @@ mod tests {
     fn a_slice_has_the_batches_with_the_offsets_as_far_as_they_fit() {
         let places = [(10, 100), (20, 200), (30, 300)];
         let places = places.map(|(base, end)| Place { base, last: base + 4, end }).into();
-        let prepared = Prepared::of(Bodies { bytes: vec![7; 300].into(), places });
+        let bytes = [1, 2, 3].map(|fill| [fill; 100]).concat().into();
+        let prepared = Prepared::of(Bodies { bytes, places });
         let bases = |offsets, bytes_max, must_take| {
-            let (bytes, is_full) = prepared.slice(&offsets, bytes_max, must_take);
-            (bytes.chunks(100).map(|batch| batch[7]).collect::<Vec<_>>(), is_full)
+            let (run, is_full) = prepared.slice(&offsets, bytes_max, must_take);
+            let bases: Vec<_> = run.bytes.chunks(100).map(|batch| batch[7]).collect();
+            // Each batch's count has four of the bytes that fill it.
+            let counts = bases.iter().map(|base| u64::from(base / 10) * 0x0101_0101);
+            assert_eq!(run.records, counts.sum::<u64>());
+            (bases, is_full)
         };
         assert_eq!(bases(0..99, 300, false), (vec![10, 20, 30], false));
         assert_eq!(bases(14..30, 300, false), (vec![10, 20], false));
@@ -73,5 +94,14 @@ mod tests {
         assert_eq!(bases(15..99, 99, true), (vec![20], true));
         assert_eq!(bases(15..20, 300, true), (vec![], false));
         assert_eq!(bases(35..99, 300, true), (vec![], false));
+    }
+
+    #[test]
+    fn a_marker_counts_as_no_record() {
+        let places = [100, 200].map(|end| Place { base: 0, last: 0, end }).into();
+        // The second one has the control bit among its attributes.
+        let bytes = [[1; 100], [0x21; 100]].concat().into();
+        let (run, _) = Prepared::of(Bodies { bytes, places }).slice(&(0..1), 200, false);
+        assert_eq!((run.bytes.len(), run.records), (200, 0x0101_0101));
     }
 }

@@ -10,7 +10,7 @@ use tokio::sync::OnceCell;
 
 use crate::error::Verdict;
 use crate::gateway::Gateway;
-use crate::gateway::prepared::Prepared;
+use crate::gateway::prepared::{Prepared, Run};
 use crate::reads::log_reads::{self, Asker};
 use crate::state::records::{self, HEAD_BYTES};
 
@@ -65,8 +65,8 @@ pub(crate) async fn read(
     (blocks, partitions): (&[Block], usize),
     offsets: &Range<i64>,
     (mut bytes_max, mut is_first): (usize, bool),
-) -> Verdict<Option<Vec<Bytes>>> {
-    let (mut runs, mut bytes) = (Vec::<Bytes>::new(), 0);
+) -> Verdict<Option<Vec<Run>>> {
+    let (mut runs, mut bytes) = (Vec::<Run>::new(), 0);
     let preparing = blocks.iter().map(|block| {
         bytes += block.summary.body_bytes as usize;
         let is_taken_whole = bytes <= bytes_max && block.summary.last < offsets.end;
@@ -74,16 +74,20 @@ pub(crate) async fn read(
     });
     for cell in join_all(preparing).await {
         // The blocks that have come are not kept, so a retry would get no further.
-        if !cell.as_ref().is_ok_and(|it| it.initialized()) && runs.iter().any(|it| !it.is_empty()) {
+        let has_come = cell.as_ref().is_ok_and(|it| it.initialized());
+        if !has_come && runs.iter().any(|it| !it.bytes.is_empty()) {
             break;
         }
         let cell = cell?;
         let Some(prepared) = cell.get() else { return Ok(None) };
-        let (run, is_full) = prepared.slice(offsets, bytes_max, is_first);
-        (bytes_max, is_first) = (bytes_max.saturating_sub(run.len()), is_first && run.is_empty());
+        let (mut run, is_full) = prepared.slice(offsets, bytes_max, is_first);
+        let length = run.bytes.len();
+        (bytes_max, is_first) = (bytes_max.saturating_sub(length), is_first && length == 0);
         // A slice keeps its whole block in memory, and only its own bytes count for the consumer.
-        let is_most = run.len() > prepared.bytes() / 8 * 7;
-        runs.push(if is_most { run } else { Bytes::copy_from_slice(&run) });
+        if length <= prepared.bytes() / 8 * 7 {
+            run.bytes = Bytes::copy_from_slice(&run.bytes);
+        }
+        runs.push(run);
         if is_full {
             break;
         }
@@ -96,7 +100,7 @@ pub(crate) async fn read(
 pub(crate) fn join_tiny<'a>(
     rows: impl Iterator<Item = &'a Row> + Clone,
     bytes_max: usize,
-) -> Option<(Bytes, i64)> {
+) -> Option<(Run, i64)> {
     let tiny = rows.scan(0, |bytes, row| {
         let Body::Inline(batch) = &row.body else { return None };
         *bytes += batch.len();
@@ -104,12 +108,13 @@ pub(crate) fn join_tiny<'a>(
         fits.then_some((row, batch, *bytes))
     });
     let (last, _, bytes) = tiny.clone().last()?;
-    let mut run = Vec::with_capacity(bytes);
+    let (mut run, mut records) = (Vec::with_capacity(bytes), 0);
     for (row, batch, _) in tiny {
         run.put_slice(&records::head(row.base, batch.len()));
         run.put_slice(&batch[HEAD_BYTES..]);
+        records += records::count_in(batch);
     }
-    Some((run.into(), last.last + 1))
+    Some((Run { bytes: run.into(), records }, last.last + 1))
 }
 
 #[cfg(test)]
@@ -128,8 +133,12 @@ mod tests {
             body: Body::Inline(vec![7; length].into()),
         });
         let sent = |base| [&records::head(base, 100)[..], &[7; 100 - HEAD_BYTES]].concat();
-        assert_eq!(join_tiny(rows.iter(), 9999), Some(([sent(10), sent(20)].concat().into(), 25)));
-        assert_eq!(join_tiny(rows.iter(), 199), Some((sent(10).into(), 15)));
+        let run = |bases: &[i64]| Run {
+            bytes: bases.iter().copied().flat_map(sent).collect(),
+            records: bases.len() as u64 * 0x0707_0707,
+        };
+        assert_eq!(join_tiny(rows.iter(), 9999), Some((run(&[10, 20]), 25)));
+        assert_eq!(join_tiny(rows.iter(), 199), Some((run(&[10]), 15)));
         assert_eq!(join_tiny(rows.iter(), 99), None);
     }
 }

@@ -36,6 +36,7 @@ use super::topic_ids::{self, resolve};
 use super::{Answer, Call, check_not_moved, fetch_gaps};
 use crate::error::{Code, Verdict, require};
 use crate::gateway::Gateway;
+use crate::gateway::prepared::Run;
 use crate::gateway::timers::duration;
 use crate::reads::log_reads;
 use crate::reads::read_ahead;
@@ -199,7 +200,7 @@ pub(super) async fn fetch(mut call: Call<'_>, body: Bytes) -> Result<Answer, Clo
         let fetched = fetched.ok_or(Code::NotLeaderOrFollower)?.1?;
         let metrics = &call.session.service.metrics;
         metrics.fetched_bytes.inc_by(fetched.bytes() as u64);
-        metrics.traffic.note_fetched(&topic.topic, fetched.batches());
+        metrics.traffic.note_fetched(&topic.topic, fetched.records(), fetched.bytes());
         Ok(fetched)
     });
     let pieces = fetch_answer::encode(&call, &request, partitions.collect());
@@ -470,10 +471,10 @@ impl Plan {
         from: &mut i64,
         end: i64,
         limit: usize,
-    ) -> Option<Bytes> {
+    ) -> Option<Run> {
         let rows = sequence.loose(*from).take_while(|row| row.base < end);
         let (run, behind) = replays::join_tiny(rows, limit.saturating_sub(self.bytes))?;
-        (self.bytes, *from) = (self.bytes + run.len(), behind);
+        (self.bytes, *from) = (self.bytes + run.bytes.len(), behind);
         Some(run)
     }
 
@@ -509,7 +510,7 @@ impl Unread {
         session: &Session,
         has_aborts: bool,
         partitions: usize,
-    ) -> Verdict<(Vec<Bytes>, Vec<Row>)> {
+    ) -> Verdict<(Vec<Run>, Vec<Row>)> {
         let (blocks, limit) = ((&self.blocks[..], partitions), (self.bytes_max, self.is_first));
         if !has_aborts
             && self.blocks.iter().all(|it| self.suits(it))

@@ -7,6 +7,7 @@ use loglog_gateway::blocks::INLINE_BYTES_MAX;
 
 use super::{Call, topic_ids};
 use crate::error::Verdict;
+use crate::gateway::prepared::Run;
 use crate::state::records::{self, HEAD_BYTES};
 use crate::state::rows::{Abort, Body, Row};
 use crate::store::replica::Bounds;
@@ -21,8 +22,8 @@ const FLEXIBLE: i16 = 12;
 /// What a consumer gets of one partition.
 pub(super) struct Fetched {
     pub(super) bounds: Bounds,
-    /// Batches that are ready to be sent. They come before the rows.
-    pub(super) runs: Vec<Bytes>,
+    /// They come before the rows.
+    pub(super) runs: Vec<Run>,
     pub(super) rows: Vec<Row>,
     pub(super) aborts: Vec<Abort>,
 }
@@ -32,18 +33,19 @@ impl Fetched {
         Self { bounds, runs: Vec::new(), rows: Vec::new(), aborts: Vec::new() }
     }
 
-    /// Each piece is one or more whole batches. Those that are not loaded yet are left out.
-    pub(super) fn batches(&self) -> impl Iterator<Item = &[u8]> {
-        let rows = self.rows.iter().filter_map(|row| match &row.body {
-            Body::Inline(batch) => Some(batch),
-            Body::InLog { .. } => None,
+    /// Those of batches that are not loaded yet are left out.
+    pub(super) fn records(&self) -> u64 {
+        let rows = self.rows.iter().map(|row| match &row.body {
+            Body::Inline(batch) => records::count_in(batch),
+            Body::InLog { .. } => 0,
         });
-        self.runs.iter().chain(rows).map(|it| &it[..])
+        self.runs.iter().map(|it| it.records).chain(rows).sum()
     }
 
     /// Of its batches.
     pub(super) fn bytes(&self) -> usize {
-        self.runs.iter().map(Bytes::len).chain(self.rows.iter().map(|row| row.body.len())).sum()
+        let rows = self.rows.iter().map(|row| row.body.len());
+        self.runs.iter().map(|it| it.bytes.len()).chain(rows).sum()
     }
 }
 
@@ -126,9 +128,10 @@ impl Encoder {
             Body::Inline(batch) if batch.len() >= HEAD_BYTES => Some((row.base, batch)),
             _ => None,
         });
-        let all = runs.iter().chain(batches.clone().map(|(_, batch)| batch));
+        let runs = runs.iter().map(|run| &run.bytes);
+        let all = runs.clone().chain(batches.clone().map(|(_, batch)| batch));
         self.length(all.map(Bytes::len).sum(), 4);
-        for run in runs.iter().filter(|run| !run.is_empty()) {
+        for run in runs.filter(|run| !run.is_empty()) {
             let before = Some(self.rest.split().freeze()).filter(|it| !it.is_empty());
             self.pieces.extend(before.into_iter().chain([run.clone()]));
         }

@@ -13,7 +13,7 @@ use crate::state::rows::Body;
 /// Each batch with its first offset.
 fn batches(fetched: &Fetched) -> impl Iterator<Item = (i64, Header, &[u8])> {
     let joined = fetched.runs.iter().flat_map(|run| {
-        let mut rest = &run[..];
+        let mut rest = &run.bytes[..];
         std::iter::from_fn(move || {
             let header = Header::of(rest)?;
             Some((header.base, header, rest.split_off(..header.length)?))

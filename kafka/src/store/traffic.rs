@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use parking_lot::Mutex;
 
-use crate::state::records;
 use crate::state::topics::Topics;
 
 /// By the names of topics that exist, or did at the last survey.
@@ -42,10 +41,7 @@ impl Traffic {
         self.change(topic, |it| it.incoming.add(records.unsigned_abs().into(), bytes));
     }
 
-    /// Each piece is one or more whole batches.
-    pub(crate) fn note_fetched<'a>(&self, topic: &str, pieces: impl Iterator<Item = &'a [u8]>) {
-        let (count, bytes) =
-            pieces.fold((0, 0), |sum, it| (sum.0 + records::count_in(it), sum.1 + it.len()));
+    pub(crate) fn note_fetched(&self, topic: &str, count: u64, bytes: usize) {
         if bytes > 0 {
             self.change(topic, |it| it.outgoing.add(count, bytes));
         }

@@ -79,16 +79,11 @@ pub(crate) fn is_compressed(batch: &[u8]) -> bool {
     batch.len() >= RECORDS && Batch(batch).codec() != codecs::NONE
 }
 
-/// The records in whole batches that follow each other, without markers.
-pub(crate) fn count_in(mut batches: &[u8]) -> u64 {
-    let mut count = 0;
-    while batches.len() >= RECORDS {
-        let batch = Batch(batches);
-        count += if batch.is_marker() { 0 } else { u64::from(batch.count().unsigned_abs()) };
-        let length = u32::from_be_bytes(batch.field(LENGTH)) as usize;
-        batches = batches.get(length.saturating_add(LEADER_EPOCH)..).unwrap_or_default();
-    }
-    count
+/// The records of a batch. A marker has none.
+#[inline]
+pub(crate) fn count_in(batch: &[u8]) -> u64 {
+    let has_records = batch.len() >= RECORDS && !Batch(batch).is_marker();
+    if has_records { Batch(batch).count().unsigned_abs().into() } else { 0 }
 }
 
 /// Leaves out the batch's header, whose time some clients set anew in a repeat.
