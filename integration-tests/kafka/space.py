@@ -136,7 +136,7 @@ def paced(user, topic, rate, goes_on):
         latencies.append((time.monotonic() - record.latency(), record.latency()))
 
     for number in itertools.count():
-        # A poll for less than a millisecond returns at once, and its loop would take a whole core.
+        # A poll for less than a millisecond returns at once, so waiting in polls would take a core.
         time.sleep(max(0, began + number * len(VALUE) / rate - time.monotonic()))
         producer.poll(0)
         while len(producer) * len(VALUE) > 512 * MIB:

@@ -16,8 +16,8 @@ pub(crate) type Replays = Cache<Arc<OnceCell<Prepared>>>;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Run {
     pub(crate) bytes: Bytes,
-    /// They are counted while the batches get their offsets. A later walk over tiny batches would
-    /// take as long as all other work for an answer.
+    /// The records are counted while the batches get their offsets. A later walk over tiny batches
+    /// would slow a replay by a third.
     pub(crate) records: u64,
 }
 
@@ -25,7 +25,7 @@ pub(crate) struct Prepared {
     /// One after the other, each with its offset.
     bytes: Bytes,
     batches: Vec<Place>,
-    /// The records before each batch, and last those of all.
+    /// The number of records before each batch. One more element has the block's total.
     records_before: Vec<u64>,
 }
 
@@ -82,7 +82,7 @@ mod tests {
         let bases = |offsets, bytes_max, must_take| {
             let (run, is_full) = prepared.slice(&offsets, bytes_max, must_take);
             let bases: Vec<_> = run.bytes.chunks(100).map(|batch| batch[7]).collect();
-            // Each batch's count has four of the bytes that fill it.
+            // A batch is filled with one byte, so its count of records is four of that byte.
             let counts = bases.iter().map(|base| u64::from(base / 10) * 0x0101_0101);
             assert_eq!(run.records, counts.sum::<u64>());
             (bases, is_full)
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn a_marker_counts_as_no_record() {
         let places = [100, 200].map(|end| Place { base: 0, last: 0, end }).into();
-        // The second one has the control bit among its attributes.
+        // The second batch has the control bit among its attributes.
         let bytes = [[1; 100], [0x21; 100]].concat().into();
         let (run, _) = Prepared::of(Bodies { bytes, places }).slice(&(0..1), 200, false);
         assert_eq!((run.bytes.len(), run.records), (200, 0x0101_0101));

@@ -22,7 +22,7 @@ const FLEXIBLE: i16 = 12;
 /// What a consumer gets of one partition.
 pub(super) struct Fetched {
     pub(super) bounds: Bounds,
-    /// They come before the rows.
+    /// The runs are sent before the rows.
     pub(super) runs: Vec<Run>,
     pub(super) rows: Vec<Row>,
     pub(super) aborts: Vec<Abort>,
@@ -33,7 +33,7 @@ impl Fetched {
         Self { bounds, runs: Vec::new(), rows: Vec::new(), aborts: Vec::new() }
     }
 
-    /// Those of batches that are not loaded yet are left out.
+    /// The number of records in the batches that are loaded.
     pub(super) fn records(&self) -> u64 {
         let rows = self.rows.iter().map(|row| match &row.body {
             Body::Inline(batch) => records::count_in(batch),

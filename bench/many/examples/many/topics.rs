@@ -165,7 +165,7 @@ fn write_beside_kafka(
     };
     let (full, syncing, plain) =
         (create(ours, &[])?, create(theirs, SYNCING)?, create(theirs, &[])?);
-    // This takes the log near to the length at which the cleaner copies and trims.
+    // The filler takes the log near to the length at which the cleaner copies and trims.
     fill(Producer::connect(&full, 6, FILLER_BYTES)?, 4 * RETAINED_BYTES / FILLER_BYTES)?;
     for load in loads(args) {
         let title = format!("{place}: {}", name(load));

@@ -79,7 +79,7 @@ pub(crate) fn is_compressed(batch: &[u8]) -> bool {
     batch.len() >= RECORDS && Batch(batch).codec() != codecs::NONE
 }
 
-/// The records of a batch. A marker has none.
+/// The number of records in a batch. A marker has none.
 #[inline]
 pub(crate) fn count_in(batch: &[u8]) -> u64 {
     let has_records = batch.len() >= RECORDS && !Batch(batch).is_marker();
