@@ -125,7 +125,7 @@ impl<S: Loadable> Loader<S> {
         let Self { store, rest } = self;
         match blocking(move || store.finish().map(|()| store)).await {
             Err(StoreError::Damaged(_)) => Ok(None),
-            loaded => Ok(Some(loaded?).filter(|_| rest.is_empty())),
+            loaded => Ok(rest.is_empty().then_some(loaded?)),
         }
     }
 }

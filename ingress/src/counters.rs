@@ -118,7 +118,7 @@ impl LimitCounter {
         let Some(counter) = &self.0 else { return };
         let next = |until_us| (until_us <= now_us).then_some(now_us + WARNING_INTERVAL_US);
         if let Some(Sink(warn)) = counter.sink.get()
-            && counter.quiet_until_us.fetch_update(Relaxed, Relaxed, next).is_ok()
+            && counter.quiet_until_us.try_update(Relaxed, Relaxed, next).is_ok()
         {
             warn(&LimitWarning { limit: counter.limit, owner, count: counter.count.load(Relaxed) });
         }

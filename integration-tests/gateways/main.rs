@@ -129,7 +129,7 @@ fn main() -> ExitCode {
     let next = || {
         let goes_on =
             |number| number < args.seeds && (args.keep_going || failed.load(Relaxed) == 0);
-        started.fetch_update(Relaxed, Relaxed, |it| goes_on(it).then_some(it + 1)).ok()
+        started.try_update(Relaxed, Relaxed, |it| goes_on(it).then_some(it + 1)).ok()
     };
     std::thread::scope(|scope| {
         for _ in 0..args.jobs.max(1) {

@@ -159,7 +159,7 @@ impl Appender {
                     let answer = Answer::from(&why);
                     // The others were refused because one before them was, or for the same reason:
                     // the first one tells.
-                    refusal = refusal.or(Some(why).filter(|_| sequence == first));
+                    refusal = refusal.or((sequence == first).then_some(why));
                     answer
                 }
                 other => panic!("no answer to an append: {other:?}"),

@@ -133,7 +133,6 @@ impl Server {
     ///
     /// # Errors
     /// [`GatewayError`] if the store fails, or the log does not continue it.
-    #[must_use]
     pub fn serve(
         self,
         stop: BoxFuture<'static, ()>,

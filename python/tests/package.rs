@@ -5,7 +5,7 @@
 #![allow(clippy::unwrap_used)]
 
 use std::env::consts::DLL_EXTENSION;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 #[test]
@@ -64,13 +64,22 @@ fn run(tests: &str) {
             .success()
     );
     let own = std::env::current_exe().unwrap();
-    let library = own.with_file_name("libloglog_python").with_extension(DLL_EXTENSION);
-    std::os::unix::fs::symlink(library, dir.path().join("loglog/_native.abi3.so")).unwrap();
-    let programs = own.ancestors().nth(2).unwrap().display();
+    // The test is PROFILE/build/loglog-python/HASH/out/NAME.
+    let [builds, programs] = [3, 5].map(|levels| own.ancestors().nth(levels).unwrap());
+    std::os::unix::fs::symlink(newest_library(builds), dir.path().join("loglog/_native.abi3.so"))
+        .unwrap();
     let status = Command::new("python3")
         .arg(source.join(tests))
         .env("PYTHONPATH", dir.path())
-        .env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()))
+        .env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()))
         .status();
     assert!(status.unwrap().success());
+}
+
+/// Each set of features and flags has its own build. The newest one has the present source.
+fn newest_library(builds: &Path) -> PathBuf {
+    let name = Path::new("out/libloglog_python").with_extension(DLL_EXTENSION);
+    let libraries = builds.read_dir().unwrap().map(|build| build.unwrap().path().join(&name));
+    let built = libraries.filter(|it| it.exists());
+    built.max_by_key(|it| it.metadata().unwrap().modified().unwrap()).unwrap()
 }

@@ -343,7 +343,7 @@ impl Check<'_> {
             let tail =
                 SegmentEnd { file, path, base: header.base_offset, term: header.term.tag(), used };
             let (is_damage, what) = match tail
-                .judge(stop, Some(self.group_bytes_max).filter(|_| !is_copy))?
+                .judge(stop, (!is_copy).then_some(self.group_bytes_max))?
             {
                 Verdict::Damaged(detail) => (true, detail),
                 Verdict::Changed => {

@@ -31,7 +31,7 @@ impl Tier {
 /// Only the nodes are asked. So a chunk also counts as old once they have trimmed its first place,
 /// and none is copied again and again.
 pub(crate) async fn run(gateway: &Gateway) -> Infallible {
-    let Some(Tier { age, young_from }) = &gateway.tier else { return std::future::pending().await };
+    let Some(Tier { age, young_from }) = &gateway.tier else { std::future::pending().await };
     loop {
         let time = UNIX_EPOCH + Duration::from_millis(now_ms()).saturating_sub(*age);
         if let Ok(offset) = gateway.log.offset_at_on_nodes(time).await {

@@ -159,7 +159,7 @@ impl Allowance {
             return None;
         }
         let add = |held: usize| Some(held + cost.unpaid).filter(|sum| *sum <= OWN_COST);
-        if self.may_use_own() && self.own_held.fetch_update(Relaxed, Relaxed, add).is_ok() {
+        if self.may_use_own() && self.own_held.try_update(Relaxed, Relaxed, add).is_ok() {
             return Some(self.credit(cost, None));
         }
         let permit = self.quota.shared.take_now(self.owner, self.shared_cost(cost))?;

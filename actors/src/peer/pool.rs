@@ -139,7 +139,7 @@ impl Pool {
         let turns = self.of(peer, |it| Arc::clone(&it.turns));
         let turn = turns.acquire_owned().await.ok()?;
         let silent = self.of(peer, |it| it.silent);
-        Some(turn).filter(|_| silent.is_none_or(|at| at.elapsed() >= FAILURE_PAUSE))
+        silent.is_none_or(|at| at.elapsed() >= FAILURE_PAUSE).then_some(turn)
     }
 
     fn lives(&self, peer: RaftId) {

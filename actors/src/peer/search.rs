@@ -75,7 +75,7 @@ async fn ask_for(
     match answer?.ok()?.pop()? {
         PeerMessage::Sought(payload) => {
             let crc = crc32c(&payload);
-            Some((payload, crc)).filter(|_| seek.crc.is_none_or(|wanted| wanted == crc))
+            seek.crc.is_none_or(|wanted| wanted == crc).then_some((payload, crc))
         }
         _ => None,
     }

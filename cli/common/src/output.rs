@@ -223,7 +223,7 @@ fn write_hex(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
     const DIGITS: &[u8; 16] = b"0123456789abcdef";
     let mut line = [0; 512];
     for part in bytes.chunks(line.len() / 2) {
-        for (pair, byte) in line.chunks_exact_mut(2).zip(part) {
+        for (pair, byte) in line.as_chunks_mut::<2>().0.iter_mut().zip(part) {
             pair[0] = DIGITS[usize::from(byte >> 4)];
             pair[1] = DIGITS[usize::from(byte & 15)];
         }

@@ -170,7 +170,7 @@ impl Archiving {
 
     /// Deletes what no restore within the window needs.
     async fn expire(&self, log: &Client, reporter: &Reporter) -> Infallible {
-        let Some(window) = self.window else { return std::future::pending().await };
+        let Some(window) = self.window else { std::future::pending().await };
         // The first round refuses another log's archive, and tells a new one of its origin.
         while !reporter.has_archived() {
             sleep(LEAD_POLL).await;

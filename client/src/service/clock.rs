@@ -110,7 +110,7 @@ impl Clock {
 /// Does nothing for a replica that is not timed, or never writes.
 pub(super) async fn run<O>(shared: &Shared<O>) -> Infallible {
     let Some(clock) = shared.clock.as_ref().filter(|_| !shared.options.is_read_only) else {
-        return std::future::pending().await;
+        std::future::pending().await
     };
     tokio::select! {
         biased;

@@ -111,7 +111,7 @@ mod tests {
         };
         let voters = plan.iter().map(member).collect();
         let members = Membership { index: FIRST, level: 1, voters, learners: Vec::new() };
-        let members = Some(members).filter(|_| !plan.is_empty());
+        let members = (!plan.is_empty()).then_some(members);
         Some(FormationReport { id: id(number), level: 1, is_formed, members })
     }
 

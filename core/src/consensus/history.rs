@@ -739,7 +739,7 @@ fn update_history(local: &LocalNode, history: &mut OwnHistory) {
 
 fn fork_at(local: &LocalNode, peer: RaftId, theirs: LogId) -> Option<Fork> {
     let is_comparable = theirs.term > Term::ZERO && theirs.index <= local.committed.index;
-    let (log, index) = (local.raw.store(), Some(theirs.index).filter(|_| is_comparable)?);
+    let (log, index) = (local.raw.store(), is_comparable.then_some(theirs.index)?);
     // Terms never sink along a log (Raft §5.3), so a bound can prove a fork, too.
     let bound = || log.trimmed.displaced_by(index).filter(|bound| *bound < theirs.term);
     let ours = log.term_of(index).or_else(|| log.trimmed.term_of(index)).or_else(bound)?;

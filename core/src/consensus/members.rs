@@ -289,7 +289,7 @@ impl Members {
             *id == own || (answers && !is_far_behind)
         };
         // Not a `Vec`, since each turn asks several times.
-        let mut taking: SmallVec<[_; 7]> = voters.clone().filter(takes_part).map(space).collect();
+        let mut taking: SmallVec<_, 7> = voters.clone().filter(takes_part).map(space).collect();
         taking.sort_unstable_by(|one, other| other.cmp(one));
         let of_majority = taking.get(voters.len() / 2).copied().flatten();
         // Absent voters block commits anyway. That is no full disk if every voter has space.

@@ -202,7 +202,7 @@ impl State {
 impl ArchiveWatch {
     pub(super) async fn run(&self, log: &Client) -> Infallible {
         if !log.has_archive() {
-            return std::future::pending().await;
+            std::future::pending().await
         }
         tokio::select! {
             never = self.keep_listing(log) => never,

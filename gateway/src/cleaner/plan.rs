@@ -256,7 +256,7 @@ impl Facts {
             let debt = plan.pace.debt(profile, length);
             let copies =
                 Copies { before: before.min(plan.copy_limit), bytes: debt.min(sizes.round()) };
-            Some(copies).filter(|_| debt >= sizes.entry() as u64)
+            (debt >= sizes.entry() as u64).then_some(copies)
         };
         let at_once = |before: Offset| Copies { before, bytes: sizes.round() };
         let for_wish = match plan.fits(wished.copy_before, holds.end) {

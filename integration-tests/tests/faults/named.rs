@@ -1,6 +1,5 @@
 //! Named writers and cursors: copiers that are killed, others' entries in between, restarts, trims.
 
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -9,6 +8,7 @@ use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::{Daemon, until};
 use loglog_proto::limits::{NAME_BYTES_MAX, WRITER_MEMORY};
 
+use crate::kit::examples::program;
 use crate::kit::named::DEADLINE;
 use crate::kit::{LOGLOG, daemon};
 
@@ -16,9 +16,7 @@ const ROWS: u64 = 400_000;
 
 /// `examples/copy_table.rs`, which copies a table from two tasks.
 fn copier(node: &Daemon, rows: u64) -> Child {
-    let own = std::env::current_exe().unwrap();
-    let examples = own.parent().and_then(Path::parent).unwrap().join("examples");
-    Command::new(examples.join("copy_table"))
+    Command::new(program("copy_table"))
         .args([node.address(), &rows.to_string()])
         .stdout(Stdio::null())
         .spawn()

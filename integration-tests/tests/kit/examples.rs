@@ -9,10 +9,9 @@ use loglog_integration_tests::wait::within;
 /// They want some seconds.
 const DEADLINE: Duration = Duration::from_secs(100);
 
-/// `cargo test` builds the examples, beside the folder of the test's own program.
+/// `cargo test` builds the examples, in a folder beside the programs.
 pub(crate) fn program(name: &str) -> PathBuf {
-    let own = std::env::current_exe().unwrap();
-    let path = own.parent().and_then(Path::parent).unwrap().join("examples").join(name);
+    let path = Path::new(super::LOGLOG).with_file_name("examples").join(name);
     assert!(path.exists(), "{} is not there: cargo build --examples", path.display());
     path
 }

@@ -24,7 +24,7 @@ use crate::state::command::{Command, Produced, Tenure};
 const SHARED_BYTES_MAX: usize = 256 << 10;
 
 /// Most requests have one batch, and then their lists need no allocation.
-pub(crate) type MostlyOne<T> = SmallVec<[T; 1]>;
+pub(crate) type MostlyOne<T> = SmallVec<T, 1>;
 
 /// For each batch of a draft: the offset of its first record.
 type Offsets = Verdict<MostlyOne<Verdict<i64>>>;

@@ -314,7 +314,7 @@ async fn send(
     ready: &mut Vec<(Answer, Option<Permit>)>,
 ) -> Result<(), Close> {
     let pieces = ready.iter().flat_map(|(answer, _)| &answer.pieces);
-    let mut pieces: SmallVec<[_; 4]> = pieces.map(|piece| IoSlice::new(piece)).collect();
+    let mut pieces: SmallVec<_, 4> = pieces.map(|piece| IoSlice::new(piece)).collect();
     let mut rest = &mut pieces[..];
     while !rest.is_empty() {
         let send = || match &rest[..] {

@@ -122,7 +122,7 @@ impl Recovery<'_> {
         let SegmentHeader { base_offset: base, term, .. } = segment.header;
         let tail = SegmentEnd { file, path: &segment.path, base, term: term.tag(), used };
         // A copy was made while the log was written: any part of its end may be zeros.
-        let group = Some(self.group_bytes_max).filter(|_| !meta.is_fresh_copy());
+        let group = (!meta.is_fresh_copy()).then_some(self.group_bytes_max);
         match tail.judge(stop, group)? {
             Verdict::Damaged(detail) => return Ok(Some(detail)),
             Verdict::Changed => {

@@ -13,7 +13,7 @@ const CURSOR_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Keeps the cursor with this name at the store's last sync, for ever.
 pub(crate) async fn keep(gateway: &Gateway, name: Option<&str>) -> Infallible {
-    let Some(name) = name else { return std::future::pending().await };
+    let Some(name) = name else { std::future::pending().await };
     let mut held = gateway.saved();
     loop {
         sleep(CURSOR_INTERVAL).await;

@@ -51,7 +51,7 @@ impl World {
 
     fn trip(&self, what: &str, fuse: &AtomicU32) {
         self.note(what);
-        if fuse.fetch_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_ok() {
+        if fuse.try_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_ok() {
             panic!("in {what}");
         }
     }

@@ -24,7 +24,7 @@ impl Handler<Again> for Flooded {
         // A new future per message makes actix go round once more within one poll; it must not
         // renew the budget.
         ctx.spawn(async {}.into_actor(self));
-        if self.left.fetch_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_ok() {
+        if self.left.try_update(SeqCst, SeqCst, |left| left.checked_sub(1)).is_ok() {
             ctx.this().tell(Again).unwrap();
         }
     }
