@@ -8,8 +8,6 @@ message is sent at least once, so its receiver must drop repeats by its number. 
 refuse a token that is older than one that it has seen.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass

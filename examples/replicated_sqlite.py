@@ -1,4 +1,4 @@
-"""Replicated SQLite: three processes, each with its own node. It needs Python 3.11.
+"""Replicated SQLite: three processes, each with its own node.
 
     for id in 1 2 3; do python examples/replicated_sqlite.py $id & done
     curl 127.0.0.1:19521/write -d '[["create table t (a)"], ["insert into t values (?)", 7]]'
@@ -9,8 +9,6 @@ the header `Idempotency-Key` may be repeated. In a write, `current_timestamp` an
 log's time, and chance and SQLite's other functions for times are refused. All processes need one
 version of SQLite. They trust their clients: an endless statement would hold up all of them.
 """
-
-from __future__ import annotations
 
 import json
 import os

@@ -7,8 +7,6 @@ A job has one worker at a time, and is recorded as done once. But it runs again 
 before it says so. So make jobs idempotent.
 """
 
-from __future__ import annotations
-
 import heapq
 import sys
 from collections.abc import Callable

@@ -1,17 +1,16 @@
 """What the classes of a service's values have: fields with annotations and defaults, and names."""
 
-from __future__ import annotations
-
 import collections
 import dataclasses
 import enum
 import functools
+import inspect
 import sys
 import types
 import typing
+from annotationlib import Format, get_annotations
 from collections.abc import Callable, Iterator
-from contextlib import suppress
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 # Each replica would get another value from any other factory, such as `time.time`.
 _PLAIN_FACTORIES: tuple[type, ...] = (
@@ -20,7 +19,6 @@ _PLAIN_FACTORIES: tuple[type, ...] = (
 )
 
 REQUIRED: Any = dataclasses.MISSING
-_T = TypeVar("_T")
 
 
 class Unresolved:
@@ -54,14 +52,25 @@ def is_named_tuple(kind: type) -> bool:
     return issubclass(kind, tuple) and hasattr(kind, "_fields")
 
 
-def _by_class(function: Callable[[Any], _T]) -> Callable[[Any], _T]:
+def _by_class[T](function: Callable[[Any], T]) -> Callable[[Any], T]:
     """`functools.cache`, for which a type checker takes a class as an argument."""
     return functools.cache(function)
 
 
+def signature_of(function: Callable[..., Any]) -> inspect.Signature:
+    """Its annotations may name what only a type checker imports."""
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
+
+
+def without_alias(hint: Any) -> Any:
+    """What a `type` statement stands for."""
+    try:
+        return without_alias(hint.__value__) if isinstance(hint, typing.TypeAliasType) else hint
+    except NameError:
+        return Unresolved
+
+
 def resolve(annotation: Any, module: str, names: dict[str, Any]) -> Any:
-    if isinstance(annotation, str) and sys.version_info < (3, 10):
-        annotation = annotation.removesuffix(" | None")
     holder = types.SimpleNamespace(__annotations__={"it": annotation})
     try:
         scope = vars(sys.modules[module]) if module in sys.modules else {}
@@ -76,9 +85,8 @@ def hints_of(kind: type) -> dict[str, Any]:
     hints = {}
     for base in reversed(kind.__mro__):
         inner = {name: it for name, it in vars(base).items() if isinstance(it, type)}
-        with suppress(NameError):
-            for name, annotation in getattr(base, "__annotations__", {}).items():
-                hints[name] = resolve(annotation, base.__module__, {base.__name__: base, **inner})
+        for name, annotation in get_annotations(base, format=Format.FORWARDREF).items():
+            hints[name] = resolve(annotation, base.__module__, {base.__name__: base, **inner})
     return hints
 
 
@@ -125,6 +133,7 @@ class Registry:
 
     def __init__(self, *roots: type) -> None:
         self._named: dict[str, type] = {}
+        self._aliases: set[typing.TypeAliasType] = set()
         self._modules = list(dict.fromkeys(it.__module__ for it in roots))
         for root in roots:
             self.add(root)
@@ -150,6 +159,10 @@ class Registry:
             yield from filter(_is_users, subclasses)
 
     def add(self, hint: Any) -> None:
+        # An alias may contain itself.
+        if isinstance(hint, typing.TypeAliasType) and hint not in self._aliases:
+            self._aliases.add(hint)
+            self.add(without_alias(hint))
         if _is_users(hint) and hint.__name__ not in self._named:
             self._named[hint.__name__] = hint
             fields = fields_of(hint).values() if is_record(hint) else ()

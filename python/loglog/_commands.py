@@ -1,13 +1,10 @@
 """Turns a service's commands into bytes and back, in the form of Rust's enums."""
 
-from __future__ import annotations
-
-import inspect
 import typing
 from typing import Any
 
 from . import _native
-from ._classes import Registry, fields_of, is_record, resolve
+from ._classes import Registry, fields_of, is_record, resolve, signature_of, without_alias
 from ._values import EXTRAS, Decoder, Encoder, has_tag, is_plain_hint, record_of
 
 
@@ -15,13 +12,19 @@ def _annotated(service: type) -> tuple[Any, ...]:
     """The classes that `apply` takes by its annotation, if all are dataclasses or models."""
     try:
         apply = typing.cast(Any, service).apply
-        annotation = list(inspect.signature(apply).parameters.values())[1].annotation
-    except (AttributeError, IndexError, NameError, TypeError, ValueError):
+        annotation = list(signature_of(apply).parameters.values())[1].annotation
+    except (AttributeError, IndexError, TypeError, ValueError):
         return ()
-    hint = resolve(annotation, apply.__module__, {})
-    kinds = (hint,) if is_record(hint) else typing.get_args(hint)
-    is_union = typing.get_origin(hint) is None or "Union" in repr(typing.get_origin(hint))
-    return kinds if is_union and all(map(is_record, kinds)) else ()
+    kinds = _members(resolve(annotation, apply.__module__, {}))
+    return kinds if all(map(is_record, kinds)) else ()
+
+
+def _members(hint: Any) -> tuple[Any, ...]:
+    """Of a union, whose members may be aliases of other unions."""
+    hint = without_alias(hint)
+    if typing.get_origin(hint) is not typing.Union:
+        return (hint,)
+    return tuple(kind for member in typing.get_args(hint) for kind in _members(member))
 
 
 def _as_plain(value: Any) -> bytes | None:

@@ -4,8 +4,6 @@ A digest must never invent a difference. So it leaves out every object whose con
 to be data, such as a lock, a file or a logger.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import enum
 from collections import defaultdict, deque

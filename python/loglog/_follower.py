@@ -1,7 +1,5 @@
 """Has a service's state, and carries out the native feed's steps on it."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from typing import Any

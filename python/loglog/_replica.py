@@ -4,14 +4,12 @@ Each operation is a generator of the native calls that it waits for. `run` and `
 waiting, so the order of applying, saving and appending is written once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import os
 from collections.abc import Callable, Generator
 from contextlib import suppress
-from typing import Any, Generic, Optional, Protocol, TypeVar
+from typing import Any, Generic, Protocol, TypeVar
 
 from . import _native
 from ._common import Path, Payload
@@ -34,13 +32,12 @@ class StateMachine(Protocol):
 
 
 State = TypeVar("State", bound=StateMachine)
-_T = TypeVar("_T")
 
 # `None` waits for nothing, and lets other tasks run.
-Steps = Generator[Optional[_native.Call[Any]], Any, _T]  # noqa: UP045 (for Python 3.9)
+type Steps[T] = Generator[_native.Call[Any] | None, Any, T]
 
 
-def run(steps: Steps[_T], timeout: float | None = None) -> _T:
+def run[T](steps: Steps[T], timeout: float | None = None) -> T:
     try:
         call = next(steps)
         while True:
@@ -51,11 +48,11 @@ def run(steps: Steps[_T], timeout: float | None = None) -> _T:
             else:
                 call = steps.send(result)
     except StopIteration as stop:
-        value: _T = stop.value
+        value: T = stop.value
         return value
 
 
-async def run_async(steps: Steps[_T], timeout: float | None = None) -> _T:
+async def run_async[T](steps: Steps[T], timeout: float | None = None) -> T:
     try:
         call = next(steps)
         while True:
@@ -66,11 +63,11 @@ async def run_async(steps: Steps[_T], timeout: float | None = None) -> _T:
             else:
                 call = steps.send(result)
     except StopIteration as stop:
-        value: _T = stop.value
+        value: T = stop.value
         return value
 
 
-class ReplicaBase(Generic[State]):
+class ReplicaBase(Generic[State]):  # noqa: UP046 (its subclasses share the variable)
     """Subclasses run one operation at a time, except `_await_entry`."""
 
     _replica: _native.Replica

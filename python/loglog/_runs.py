@@ -1,13 +1,10 @@
 """Applies commands to a service's state, with its timers and request ids if it is timed."""
 
-from __future__ import annotations
-
-import inspect
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from . import _native
-from ._classes import Registry, resolve
+from ._classes import Registry, resolve, signature_of
 from ._commands import Commands
 from ._digests import digest
 from ._values import Decoder, Encoder
@@ -27,7 +24,7 @@ class Context(NamedTuple):
 def takes_context(apply: Callable[..., object]) -> bool:
     """Whether a bound `apply` needs a second argument."""
     try:
-        inspect.signature(apply).bind(None)
+        signature_of(apply).bind(None)
     except TypeError:
         return True
     except ValueError:
@@ -47,9 +44,10 @@ class Runs:
         if self._has_timers and not hasattr(state, "wake"):
             raise TypeError(f"{type(state).__name__} has `wake_at`, and so needs `wake`")
         self._output_hint: Any = Any
-        if self.is_timed and "return" in getattr(state.apply, "__annotations__", {}):
-            annotation = state.apply.__annotations__["return"]
-            self._output_hint = resolve(annotation, state.apply.__module__, {})
+        if self.is_timed:
+            signature = signature_of(state.apply)
+            if signature.return_annotation is not signature.empty:
+                self._output_hint = resolve(signature.return_annotation, state.apply.__module__, {})
         # It is apart from that of commands, whose names must not depend on outputs.
         self._outputs = Registry(type(state), *commands.classes)
         self._outputs.add(self._output_hint)

@@ -1,7 +1,5 @@
 """The classes of the standard library whose values travel as one plain value."""
 
-from __future__ import annotations
-
 import ipaddress
 from collections.abc import Callable
 from datetime import date, datetime, time, timedelta
@@ -32,8 +30,7 @@ def _write_moment(value: datetime | time) -> str:
 
 def _read_datetime(text: str) -> datetime:
     moment, _, zone = text.partition("[")
-    # Rust's libraries write a Z.
-    value = datetime.fromisoformat(moment.replace("Z", "+00:00"))  # noqa: FURB162 (for Python 3.9)
+    value = datetime.fromisoformat(moment)
     if not zone:
         return value
     local = value.replace(tzinfo=ZoneInfo(zone.removesuffix("]")))

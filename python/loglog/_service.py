@@ -3,15 +3,13 @@
 As in `_replica.py`, each operation is a generator of the native calls that it waits for.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time
 import warnings
 from collections.abc import Callable, Iterable
 from contextlib import suppress
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar, Union
+from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from . import _native
 from ._errors import Error
@@ -36,9 +34,8 @@ class AppliesInContext(Protocol[_Command_contra, _Output_co]):
     def apply(self, command: _Command_contra, context: Context, /) -> _Output_co: ...
 
 
-_AnyService = Union[Applies[Any, Any], AppliesInContext[Any, Any]]  # noqa: UP007 (Python 3.9)
+_AnyService = Applies[Any, Any] | AppliesInContext[Any, Any]
 ServiceState = TypeVar("ServiceState", bound=_AnyService, covariant=True)  # noqa: PLC0105
-_T = TypeVar("_T")
 
 
 class Options(NamedTuple):
@@ -55,7 +52,7 @@ def start_thread(steps: Steps[None], name: str) -> threading.Thread:
     return thread
 
 
-class ReplicatedBase(Generic[ServiceState]):
+class ReplicatedBase(Generic[ServiceState]):  # noqa: UP046 (its subclasses share the variable)
     _link: _native.Link
 
     def __init__(
@@ -68,7 +65,7 @@ class ReplicatedBase(Generic[ServiceState]):
         """What needs attention: a stop, replicas that differ, or a failed snapshot or trim."""
         return self._link.trouble()
 
-    def read_local(self, look: Callable[[ServiceState], _T]) -> _T:
+    def read_local[T](self, look: Callable[[ServiceState], T]) -> T:
         """Calls `look` with the state as it is here, which may be old. It needs no leader.
 
         The state goes on changing afterwards, so `look` should return a copy of what is mutable.
@@ -112,9 +109,9 @@ class ReplicatedBase(Generic[ServiceState]):
         except Error as error:
             raise error from self._follower.runs.cause
 
-    def _result(self, call: _native.Call[_T]) -> Steps[_T]:
+    def _result[T](self, call: _native.Call[T]) -> Steps[T]:
         try:
-            result: _T = yield call
+            result: T = yield call
         except Error as error:
             raise error from self._follower.runs.cause
         return result
@@ -149,7 +146,7 @@ class ReplicatedBase(Generic[ServiceState]):
         encoded = self._follower.commands.encode(command)
         return (yield from self._result(self._link.propose(encoded, request_id)))
 
-    def _read(self, look: Callable[[ServiceState], _T]) -> Steps[_T]:
+    def _read[T](self, look: Callable[[ServiceState], T]) -> Steps[T]:
         yield from self._result(self._link.catch_up())
         return self.read_local(look)
 

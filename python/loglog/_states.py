@@ -1,22 +1,17 @@
 """Turns a service's state into a snapshot and back, and checks that nothing is lost on the way."""
 
-from __future__ import annotations
-
 import inspect
 import itertools
 import logging
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from . import _native
 from ._classes import attributes_of, hints_of
 from ._commands import Commands
 from ._digests import digest
 from ._values import Decoder, Encoder
-
-_State_co = TypeVar("_State_co", covariant=True)
-_State = TypeVar("_State")
 
 # How far a state is searched for open files.
 _FILE_DEPTH_MAX = 3
@@ -50,9 +45,9 @@ class Service(Protocol):
         """Reads what `snapshot` has returned into a new object."""
 
 
-def restore_state(new: Callable[[], _State], data: bytes) -> _State:
+def restore_state[State](new: Callable[[], State], data: bytes) -> State:
     """Reads a snapshot into the state that `new` makes. It is for `migrate`."""
-    state: _State = States(new).restore(data).state
+    state: State = States(new).restore(data).state
     return state
 
 
@@ -84,10 +79,10 @@ class Copy(NamedTuple):
         return name in self.settings and self.settings[name] == digest(value)
 
 
-class States(Generic[_State_co]):
+class States[State]:
     """Knows how the states of one service are written and read."""
 
-    def __init__(self, new: Callable[[], _State_co]) -> None:
+    def __init__(self, new: Callable[[], State]) -> None:
         if not callable(new):
             raise TypeError(f"pass the class {type(new).__name__}, and not an object of it")
         self._new = new

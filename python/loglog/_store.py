@@ -1,7 +1,5 @@
 """Has the store of a service on disk, and carries out the native feed's steps on it."""
 
-from __future__ import annotations
-
 import io
 import os
 import threading

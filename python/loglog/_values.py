@@ -5,12 +5,9 @@ carries a tag with the name of its class. No constructor or validator of the use
 is read, since it has run once already.
 """
 
-from __future__ import annotations
-
 import copy
 import enum
 import functools
-import types
 import typing
 from collections import Counter, OrderedDict, abc, defaultdict, deque
 from collections.abc import Iterable
@@ -27,6 +24,7 @@ from ._classes import (
     is_named_tuple,
     is_plain_factory,
     is_record,
+    without_alias,
 )
 from ._scalars import SCALARS
 
@@ -44,7 +42,6 @@ _CONCRETE: dict[Any, type] = {
     abc.Sequence: list, abc.MutableSequence: list, abc.Iterable: list, abc.Collection: list,
     abc.Mapping: dict, abc.MutableMapping: dict, abc.Set: set, abc.MutableSet: set,
 }
-_UNIONS = (typing.Union, getattr(types, "UnionType", typing.Union))
 _MODEL_DEFAULTS = {"__pydantic_extra__": None, "__pydantic_private__": None}
 
 
@@ -61,13 +58,14 @@ def _is_convertible(kind: type) -> bool:
 
 
 def _make_plan(hint: Any) -> tuple[type | None, tuple[Any, ...]]:
+    hint = without_alias(hint)
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
     if origin in (typing.Annotated, typing.Final):
         return _plan(arguments[0])
     if hasattr(hint, "__supertype__"):
         return _plan(hint.__supertype__)
-    if origin in _UNIONS or origin is typing.Literal:
-        kinds = arguments if origin in _UNIONS else dict.fromkeys(map(type, arguments))
+    if origin is typing.Union or origin is typing.Literal:
+        kinds = arguments if origin is typing.Union else dict.fromkeys(map(type, arguments))
         plans = [_plan(it) for it in kinds if it is not type(None)]
         if len(plans) == 1:
             return plans[0]
@@ -94,7 +92,7 @@ def is_plain_hint(hint: Any) -> bool:
     origin, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
     if origin is typing.Literal:
         return all(type(it) in _PLAIN for it in arguments)
-    known = (Any, object, list, dict, *_PLAIN, *_UNIONS)
+    known = (Any, object, list, dict, *_PLAIN, typing.Union)
     is_known = origin in known or _CONCRETE.get(origin) in known
     return is_known and all(map(is_plain_hint, arguments))
 

@@ -36,11 +36,11 @@ class Servers(unittest.TestCase):
         self.addCleanup(self.listener.close)
         self.inherited = f"fd://{self.listener.fileno()}"
 
-    @unittest.skipUnless(shutil.which("uwsgi_python3"), "needs Debian's uwsgi-plugin-python3")
+    @unittest.skipUnless(shutil.which("pyuwsgi"), "needs pyuwsgi")
     def test_uwsgi(self) -> None:
         self.check_uwsgi()
 
-    @unittest.skipUnless(shutil.which("uwsgi_python3"), "needs Debian's uwsgi-plugin-python3")
+    @unittest.skipUnless(shutil.which("pyuwsgi"), "needs pyuwsgi")
     def test_uwsgi_with_threads(self) -> None:
         self.check_uwsgi("--threads=2")
 
@@ -54,7 +54,7 @@ class Servers(unittest.TestCase):
 
     def check_uwsgi(self, *more: str) -> None:
         flags = ["--master", "--need-app", "--disable-logging", f"--http-socket={self.inherited}"]
-        self.check("uwsgi_python3", *flags, *more, "--module=wsgi_app")
+        self.check("pyuwsgi", *flags, *more, "--module=wsgi_app")
 
     def check_gunicorn(self, *more: str) -> None:
         self.check("gunicorn", "--preload", f"--bind={self.inherited}", *more, "wsgi_app")
@@ -80,7 +80,7 @@ class Servers(unittest.TestCase):
             sorted((answer.offset, answer.payload) for answer in answers),
         )
 
-    def start(self, command: list[str], **options: Any) -> "subprocess.Popen[bytes]":
+    def start(self, command: list[str], **options: Any) -> subprocess.Popen[bytes]:
         process = subprocess.Popen(command, cwd=self.folder, start_new_session=True, **options)
         self.addCleanup(process.wait)
         self.addCleanup(os.killpg, process.pid, signal.SIGKILL)

@@ -28,12 +28,7 @@ sys.path.insert(0, str(EXAMPLES))
 sys.dont_write_bytecode = True
 
 import outbox
-
-HAS_ERROR_NAMES = hasattr(sqlite3, "SQLITE_FULL")
-if HAS_ERROR_NAMES:
-    from replicated_sqlite import Database
-
-needs_sqlite = unittest.skipUnless(HAS_ERROR_NAMES, "the example needs Python 3.11")
+from replicated_sqlite import Database
 
 
 def until(what, holds, seconds=120):
@@ -125,7 +120,6 @@ class Timed(Case):
             self.assertEqual(two.read(lambda it: list(it.outbox)), [4])
 
 
-@needs_sqlite
 class OnDisk(Case):
     def open(self, name="one", kind=None):
         return self.log.replicated("sql", kind or Database, folder=self.folder / name)
@@ -217,7 +211,6 @@ class OnDisk(Case):
         self.assertEqual(asyncio.run(use()), {"rows": [[(1, 5)]]})
 
 
-@needs_sqlite
 class Processes(Case):
     def start(self, member):
         command = [sys.executable, EXAMPLES / "replicated_sqlite.py", str(member)]

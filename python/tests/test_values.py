@@ -21,10 +21,13 @@ from dataclasses import dataclass, field, make_dataclass
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path
-from typing import Any, Generic, NamedTuple, Optional, TypedDict, TypeVar, Union
+from typing import TYPE_CHECKING, Any, NamedTuple, TypedDict, Union
 from zoneinfo import ZoneInfo
 
 import loglog
+
+if TYPE_CHECKING:
+    from email.message import Message as Note
 
 HAS_PYDANTIC = importlib.util.find_spec("pydantic") is not None
 
@@ -47,7 +50,7 @@ class Point(NamedTuple):
 @dataclass(frozen=True)
 class Item:
     price: Decimal
-    size: Optional[Size] = None  # noqa: UP045 (for Python 3.9)
+    size: Size | None = None
 
 
 @dataclass(frozen=True)
@@ -60,11 +63,8 @@ class Sized(TypedDict):
     at: tuple[int, int]
 
 
-T = TypeVar("T")
-
-
 @dataclass
-class Box(Generic[T]):
+class Box[T]:
     content: T
 
 
@@ -155,6 +155,46 @@ class Values(unittest.TestCase):
         log.replicated("s", Shop).propose(Item(Decimal("1.50"), Size.LARGE))
         written = b"\x81\xa4Item\x82\xa5price\xa41.50\xa4size\xa5large"
         self.assertTrue(any(it.payload.endswith(written) for it in log.read(service_entries=True)))
+
+    def test_a_name_for_type_checkers_alone_costs_no_other_annotation(self):
+        @dataclass
+        class Put:
+            at: tuple[int, int]
+            note: Note = None
+
+        class Shop:
+            def apply(self, put: Put) -> Note:
+                return put
+
+        class TimedShop:
+            def apply(self, put: Put, context: Note) -> Put:
+                return put
+
+        class Till:
+            def apply(self, put: Put, context: loglog.Context) -> Note:
+                return put
+
+        for kind in Shop, TimedShop, Till:
+            with self.subTest(kind=kind):
+                log = loglog.MemoryLog(strict=True)
+                self.assertEqual(log.replicated("s", kind).propose(Put((1, 2))), Put((1, 2)))
+
+    def test_an_alias_stands_for_its_type(self):
+        type Place = tuple[int, int]
+
+        @dataclass
+        class Put:
+            at: Place
+
+        type Command = Put | Item
+
+        class Shop:
+            def apply(self, command: Command) -> Command:
+                return command
+
+        service = loglog.MemoryLog(strict=True).replicated("s", Shop)
+        for command in Put((1, 2)), Item(Decimal(1), Size.LARGE):
+            self.assertEqual(repr(service.propose(command)), repr(command))
 
     def test_a_command_that_the_last_release_could_send_has_the_fields_that_it_had(self):
         kind = make_dataclass("Put", [("size", Union[Size, int]), "at"])  # noqa: UP007
@@ -249,14 +289,14 @@ class Values(unittest.TestCase):
 
         class Line(pydantic.BaseModel):
             item: Item
-            link: Optional[pydantic.HttpUrl] = None  # noqa: UP045 (for Python 3.9)
+            link: pydantic.HttpUrl | None = None
 
         class Order(pydantic.BaseModel):
             id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
             at: datetime
             cents: int = pydantic.Field(alias="euros")
             lines: list[Line] = []
-            secret: Optional[pydantic.SecretStr] = None  # noqa: UP045 (for Python 3.9)
+            secret: pydantic.SecretStr | None = None
 
             @pydantic.field_validator("cents")
             @classmethod

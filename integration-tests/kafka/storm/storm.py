@@ -12,7 +12,6 @@ from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
 
 import finales
 import network
@@ -61,7 +60,6 @@ LOGGED = {
 CLEANER_UNIT = 131072
 CLEANER = [f"--cleaner-unit={CLEANER_UNIT}"]
 DELAY = f"{timeouts.GROUP_DELAY_MS}ms"
-T = TypeVar("T")
 
 
 def finish(*workers: Worker) -> None:
@@ -235,7 +233,7 @@ class Storm:
         wait_for("the groups' offsets", lambda: [self.committed(*it) for it in groups])
         self.history.is_complete = True
 
-    def ask(self, question: Callable[[Server], T]) -> T:
+    def ask[T](self, question: Callable[[Server], T]) -> T:
         """The witness answers anything. In Kafka only a leader or a coordinator does."""
         *others, last = [self.witness] if self.is_ours else self.cluster.gateways
         for server in others:
@@ -243,7 +241,7 @@ class Storm:
                 return question(server)
         return question(last)
 
-    def probe(self, question: Callable[[Probe], T]) -> T:
+    def probe[T](self, question: Callable[[Probe], T]) -> T:
         def put(server: Server) -> T:
             with self.trimmer.probe(server) as probe:
                 return question(probe)

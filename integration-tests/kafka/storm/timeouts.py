@@ -4,7 +4,6 @@ import http.client
 import subprocess
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 # So an outage of 16 s outlasts a delivery timeout of five minutes. The servers' times stay.
 SCALE = 20
@@ -47,14 +46,13 @@ DELIVERY_SECONDS = IDEMPOTENT["message.timeout.ms"] / 1000
 # A client or a server that takes longer for one step hangs.
 HANG_SECONDS = 60
 NO_ANSWER = (OSError, http.client.HTTPException, subprocess.TimeoutExpired)
-T = TypeVar("T")
 
 
 class Stalled(Exception):
     pass
 
 
-def wait_for(what: str, look: Callable[[], T]) -> T:
+def wait_for[T](what: str, look: Callable[[], T]) -> T:
     deadline, cause = time.monotonic() + HANG_SECONDS, ""
     print(f"{time.strftime('%T', time.gmtime())} waiting for {what}", flush=True)
     while time.monotonic() < deadline:

@@ -13,9 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 CLUSTER = "10910910910910ab"
 # Not that of an earlier record, whose nodes call their old peers while tests run on this machine.
@@ -29,7 +27,7 @@ def write_json(path: Path, value: object) -> None:
     path.write_text(json.dumps(value, indent=1) + "\n")
 
 
-def until(what: str, find: Callable[[], T | None]) -> T:
+def until[T](what: str, find: Callable[[], T | None]) -> T:
     """Asks until `find` returns something true."""
     deadline = time.monotonic() + DEADLINE_S
     while not (found := find()):
@@ -114,7 +112,7 @@ class Programs:
         return {**self.environment, "PYTHONPATH": str(self.folder / "python")}
 
     @contextmanager
-    def workplace(self) -> Iterator["Workplace"]:
+    def workplace(self) -> Iterator[Workplace]:
         with tempfile.TemporaryDirectory() as folder:
             place = Workplace(self, Path(folder))
             try:
@@ -186,7 +184,7 @@ class Node:
         self.client, self.peer = f"{NETWORK}.{id}:9194", f"{NETWORK}.{id}:9195"
         self.admin = free_address()
 
-    def start(self, more: Mapping[str, str] | None = None) -> "Node":
+    def start(self, more: Mapping[str, str] | None = None) -> Node:
         own = {
             "cluster.id": CLUSTER, "node.id": self.name, "data.dir": self.name,
             "data.free_min": "1 MiB", "segment.bytes_max": "64 KiB",
@@ -195,7 +193,7 @@ class Node:
         self.place.start(self.name, ["loglogd", *settings({**own, **(more or {})})])
         return self
 
-    def ready(self) -> "Node":
+    def ready(self) -> Node:
         until(f"node {self.id}", lambda: request(self.admin, "GET", "/health/ready").status == 200)
         return self
 

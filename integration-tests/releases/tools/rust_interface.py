@@ -14,8 +14,6 @@ one on each line, below a comment with the reason. They stay in the file, and ar
 Set CARGO_TARGET_DIR to keep the build. SOURCE_TREE is only read.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import json
@@ -91,6 +89,8 @@ all-features = {features}
 
 [dependencies]
 {dependencies}
+
+[lints]
 """
 
 

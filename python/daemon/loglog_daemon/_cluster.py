@@ -1,7 +1,5 @@
 """A cluster of daemons on loopback, and the faults that a test can cause in it."""
 
-from __future__ import annotations
-
 import contextlib
 import http.client
 import json
@@ -10,15 +8,10 @@ import socket
 import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
+from typing import Any, ClassVar, Self
 
 from . import _settings
 from ._processes import DaemonError, Supervisor
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
-T = TypeVar("T")
 
 HOST = "127.0.0.1"
 # The pause between two checks of health. A daemon starts within a few of them.
@@ -310,7 +303,7 @@ class Cluster:
         }
         return [str(self._program), *_settings.flags(own, self._settings)]
 
-    def _wait(self, what: str, check: Callable[[], T]) -> T:
+    def _wait[T](self, what: str, check: Callable[[], T]) -> T:
         """Repeats `check` while it raises `_NotYet`. A daemon that has ended fails it at once."""
         deadline = time.monotonic() + self._timeout
         while True:

@@ -1,7 +1,5 @@
 """The tests' end of the connection to a supervisor, which `_supervisor.py` implements."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

@@ -1,7 +1,5 @@
 """What a daemon for tests is started with: its program, its environment and its flags."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Mapping

@@ -9,8 +9,6 @@ temporary files. Its standard input is a socket, where each packet is a request 
 answer.
 """
 
-from __future__ import annotations
-
 import ctypes
 import json
 import os

@@ -1,7 +1,5 @@
 """The pytest plugin: two fixtures, their marker, and daemons' logs in the report of a failure."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -76,7 +74,7 @@ class _Logs:
         self._clusters.append(cluster)
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_makereport(self) -> Generator[None, Any, None]:
+    def pytest_runtest_makereport(self) -> Generator[None, Any]:
         report: pytest.TestReport = (yield).get_result()
         if report.failed:
             for daemon in [it for cluster in self._clusters for it in cluster.daemons]:

@@ -1,7 +1,5 @@
 """What the tests of the fixtures share. They need no library but pytest."""
 
-from __future__ import annotations
-
 import http.client
 import os
 import time

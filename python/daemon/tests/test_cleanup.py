@@ -1,7 +1,5 @@
 """No process and no file outlives the tests. The fixture `temporary` asserts that."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess
@@ -11,7 +9,6 @@ from pathlib import Path
 
 import pytest
 from helpers import ask, processes_in, until
-
 from loglog_daemon import Cluster, DaemonError
 
 # It has a paused daemon, daemons from a thread that has ended, and a forked child that lives on.

@@ -1,7 +1,5 @@
 """Addresses, faults, settings and reports. packaging/test-daemon-wheel runs these tests."""
 
-from __future__ import annotations
-
 import json
 import socket
 import subprocess
@@ -10,7 +8,6 @@ from pathlib import Path
 
 import pytest
 from helpers import ask
-
 from loglog_daemon import Cluster, Daemon, DaemonError
 
 pytestmark = pytest.mark.loglog(settings={"kafka.partitions": 2, "kafka.auto_create": False})

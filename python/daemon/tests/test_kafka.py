@@ -1,7 +1,5 @@
 """The first record with a real client of Kafka. `pytest -s` shows how long it took."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import closing
