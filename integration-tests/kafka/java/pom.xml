@@ -15,7 +15,7 @@
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 
@@ -48,7 +48,7 @@
         <dependency>
           <groupId>org.apache.kafka</groupId>
           <artifactId>kafka_2.13</artifactId>
-          <version>3.9.1</version>
+          <version>3.9.2</version>
         </dependency>
       </dependencies>
     </profile>
@@ -59,7 +59,7 @@
         <dependency>
           <groupId>org.apache.kafka</groupId>
           <artifactId>connect-mirror</artifactId>
-          <version>4.3.1</version>
+          <version>${kafka.version}</version>
         </dependency>
       </dependencies>
     </profile>
@@ -70,7 +70,7 @@
         <dependency>
           <groupId>io.debezium</groupId>
           <artifactId>debezium-connector-postgres</artifactId>
-          <version>3.7.1.Final</version>
+          <version>3.8.0.Final</version>
         </dependency>
       </dependencies>
     </profile>
@@ -81,7 +81,7 @@
         <dependency>
           <groupId>org.springframework.boot</groupId>
           <artifactId>spring-boot-starter-kafka</artifactId>
-          <version>4.2.0</version>
+          <version>4.2.1</version>
           <exclusions>
             <!-- All programs here log through slf4j-simple. -->
             <exclusion>
@@ -98,7 +98,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>2.8</version>
+        <version>3.11.0</version>
       </plugin>
     </plugins>
   </build>
