@@ -38,8 +38,8 @@ Key = tuple[str, ...]
 PUBLIC = ["loglog", "loglog_client", "loglog_archive", "loglog_sim"]
 # Modules whose documentation in the release says that any version may change them.
 UNPROMISED = {"untyped"}
-# The version of rustdoc's JSON that this script reads: that of Rust 1.95.
-FORMAT = 57
+# The version of rustdoc's JSON that this script reads: that of Rust 1.100.
+FORMAT = 61
 # Traits that rustdoc lists, and that stable Rust cannot name.
 UNSTABLE = {"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"}
 # rustdoc says where another library defines an item, which is often a private module. The first
@@ -159,7 +159,7 @@ class Crate:
         if self.json["format_version"] != FORMAT:
             sys.exit(
                 f"{path} has format {self.json['format_version']}, and this script reads {FORMAT}: "
-                "set RUSTUP_TOOLCHAIN=1.95.0, or adapt the script"
+                "set RUSTUP_TOOLCHAIN=1.100.1, or adapt the script"
             )
 
     def item(self, id: int) -> Json:

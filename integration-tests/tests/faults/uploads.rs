@@ -140,7 +140,7 @@ fn s31_wrong_bytes_at_any_of_the_nodes_never_reach_the_log() {
                 previous: (sequence.get() > 1).then(|| Sequence::new(sequence.get() - 1)),
                 previous_crc: None,
                 sequence,
-                known_end: Some(Offset::ZERO).filter(|_| sequence.get() == 1),
+                known_end: (sequence.get() == 1).then_some(Offset::ZERO),
                 expect_end: None,
                 is_legacy: false,
                 crc: Some(loglog_proto::crc32c(&payload)),
