@@ -68,6 +68,8 @@ def build() -> Path:
     configure = ["./configure", "--no-download", "--enable-ssl", "--enable-zlib", "--enable-zstd"]
     configure += ["--disable-curl", "--disable-gssapi", "--disable-lz4-ext"]
     configure += ["--disable-optimization", "--disable-debug-symbols"]
+    # Debian's RapidJSON has a mistake in a template that nothing uses, which GCC 16 refuses.
+    configure += ["--CXXFLAGS=-Wno-template-body"]
     make = ["make", f"--jobs={os.cpu_count()}"]
     for command in configure, [*make, "libs"], [*make, "--directory=tests", "build"]:
         done = subprocess.run(command, cwd=suite, capture_output=True, text=True, check=False)
