@@ -58,12 +58,12 @@ def _by_class[T](function: Callable[[Any], T]) -> Callable[[Any], T]:
 
 
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-    """Its annotations may name what only a type checker imports."""
+    """The signature, also if an annotation names what only a type checker imports."""
     return inspect.signature(function, annotation_format=Format.FORWARDREF)
 
 
 def without_alias(hint: Any) -> Any:
-    """What a `type` statement stands for."""
+    """The type that an alias from a `type` statement stands for. Any other hint stays as it is."""
     try:
         return without_alias(hint.__value__) if isinstance(hint, typing.TypeAliasType) else hint
     except NameError:

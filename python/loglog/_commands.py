@@ -20,7 +20,7 @@ def _annotated(service: type) -> tuple[Any, ...]:
 
 
 def _members(hint: Any) -> tuple[Any, ...]:
-    """Of a union, whose members may be aliases of other unions."""
+    """The members of a union and of the unions in it, or the hint alone if it is no union."""
     hint = without_alias(hint)
     if typing.get_origin(hint) is not typing.Union:
         return (hint,)

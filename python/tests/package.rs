@@ -76,7 +76,7 @@ fn run(tests: &str) {
     assert!(status.unwrap().success());
 }
 
-/// Each set of features and flags has its own build. The newest one has the present source.
+/// Cargo builds the library once for each set of flags. The newest build has the present source.
 fn newest_library(builds: &Path) -> PathBuf {
     let name = Path::new("out/libloglog_python").with_extension(DLL_EXTENSION);
     let libraries = builds.read_dir().unwrap().map(|build| build.unwrap().path().join(&name));
