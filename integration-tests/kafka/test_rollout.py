@@ -75,7 +75,7 @@ class Rollout(Case):
         self.turn_over()
         nodes = self.cluster.nodes
 
-        # Steps 1 and 2 of the changelog, up to the last moment at which one can go back.
+        # The changelog's steps up to the last moment at which one can go back.
         for node in nodes:
             node.command[node.command.index(BAD_ORIGIN)] = GOOD_ORIGIN
         for server in nodes + self.separate:
@@ -94,7 +94,7 @@ class Rollout(Case):
         self.switch()
         self.replace_oldest_replica()
 
-        # Steps 3 and 4.
+        # The changelog's steps that need another rolling restart.
         for node in nodes:
             node.command += NEW_SETTINGS
             self.restart(node, PROGRAMS)
