@@ -44,7 +44,7 @@ fn forked_workers_of_uwsgi_and_gunicorn_append_exactly_once() {
 }
 
 #[test]
-fn the_programs_of_every_release_keep_working() {
+fn the_stored_services_of_every_release_open() {
     run("tests/test_releases.py");
 }
 

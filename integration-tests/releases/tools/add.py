@@ -9,10 +9,6 @@ import tempfile
 from pathlib import Path
 
 import data
-import frames
-import scripts
-import sessions
-import usage
 from programs import Programs, write_json
 
 TOOLS = Path(__file__).resolve().parent
@@ -22,28 +18,6 @@ ROOT = RELEASES.parent.parent
 
 def git(*arguments: str) -> bytes:
     return subprocess.run(["git", *arguments], cwd=ROOT, check=True, stdout=subprocess.PIPE).stdout
-
-
-def record_python(programs: Programs, to: Path) -> None:
-    """The package's interface, and a program that has run with the release's own package."""
-    to.mkdir()
-    shutil.copy(TOOLS / "python_program.py", to / "program.py")
-    if programs.has_services():
-        shutil.copy(TOOLS / "python_service.py", to / "service.py")
-    environment = programs.python_environment()
-    python = [sys.executable, "-B"]
-    with (to / "interface.json").open("w") as file:
-        describe = [*python, str(TOOLS / "python_interface.py")]
-        subprocess.run(describe, env=environment, stdout=file, check=True)
-    with tempfile.TemporaryDirectory() as work:
-        subprocess.run([*python, str(to / "program.py")], env=environment, cwd=work, check=True)
-
-
-def record_rust(commit: str, to: Path) -> None:
-    with tempfile.TemporaryDirectory() as source:
-        subprocess.run(["tar", "x", "-C", source], input=git("archive", commit), check=True)
-        generate = [sys.executable, "-B", str(TOOLS / "rust_interface.py"), source, str(to)]
-        subprocess.run(generate, check=True)
 
 
 def seal(folder: Path) -> None:
@@ -56,20 +30,9 @@ def seal(folder: Path) -> None:
 def record(commit: str, programs: Programs, to: Path) -> None:
     whole, time = git("show", "--no-patch", "--format=%H %ct", commit).decode().split()
     write_json(to / "release.json", {"commit": whole, "unix_s": int(time)})
-    print("commands and keys")
-    usage.record(programs, to)
-    print("data")
     data.record(programs, to / "data")
-    print("frames")
-    frames.record(programs, to / "data/node-stopped.hex", to / "frames.json")
-    for name, steps in scripts.all_for(programs).items():
-        print("session", name)
-        sessions.record(programs, steps, to / f"sessions/{name}.json")
-    if (programs.folder / "python").exists():
-        print("Python")
-        record_python(programs, to / "python")
-    print("Rust")
-    record_rust(commit, to / "rust")
+    (to / "python").mkdir()
+    shutil.copy(TOOLS / "python_service.py", to / "python/service.py")
     seal(to)
 
 

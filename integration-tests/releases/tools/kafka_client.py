@@ -80,22 +80,6 @@ def exchange(address: str, asked: bytes) -> bytes:
             return stream.read(int.from_bytes(stream.read(4)))
 
 
-def traffic() -> dict[str, bytes]:
-    """Requests after which every report has a row, and every metric a sample."""
-    topic = "kept", 2, i16(1), [], [("retention.ms", "-1")]
-    records = [("kept", [(0, sized(batch("one", None, -1)))])]
-
-    def commit(topic: str) -> bytes:
-        return request(OFFSET_COMMIT, "group", -1, "", i64(-1), [(topic, [(0, i64(0), "")])])
-
-    return {
-        "CreateTopics": request(CREATE_TOPICS, [topic], TIMEOUT_MS, b"\0"),
-        "Produce": request(PRODUCE, i16(-1), i16(-1), TIMEOUT_MS, records),
-        "OffsetCommit": commit("kept"),
-        "OffsetCommit for an unknown topic": commit("unknown"),
-    }
-
-
 class Client:
     """It uses partition 0 of each topic."""
 

@@ -15,7 +15,6 @@ use loglog_proto::entry::{self, EntryRef, Kind};
 use loglog_proto::header::{HEADER, SegmentHeader};
 use serde_json::Value;
 
-use super::excuses::is_excused;
 use super::message_pack::decode;
 use super::stored::{Offsets, Stored};
 use super::{Release, check_each, elements, from_hex, header_lines, image, text, to_hex};
@@ -41,7 +40,9 @@ fn assert_same(what: &str, then: &[u8], now: &[u8], version: Range<usize>) {
 }
 
 fn assert_encodes_again(release: &Release, name: &str, segment: &[u8]) {
-    if !is_excused(release, "layout", "segment header") {
+    // Headers and control entries with 32-bit terms are migrated, and never written again.
+    let is_migrated = release.name == "4857736";
+    if !is_migrated {
         let header = SegmentHeader::decode(segment).unwrap().encode();
         assert_same(name, &segment[..HEADER], &header, VERSION_OF_FILES);
         if segment[VERSION_OF_FILES] != header[VERSION_OF_FILES] {
@@ -55,7 +56,7 @@ fn assert_encodes_again(release: &Release, name: &str, segment: &[u8]) {
         let (entry, mut again) = (EntryRef::decode(at, rest).unwrap(), Vec::new());
         entry::encode_into(&mut again, at, &entry.prefix, entry.payload, entry.payload_crc);
         assert_eq!(again, rest[..again.len()], "the entry at {at} in {name}");
-        if entry.prefix.kind == Kind::Control && !is_excused(release, "layout", "control entry") {
+        if entry.prefix.kind == Kind::Control && !is_migrated {
             let again = Control::decode(entry.payload).unwrap().encode();
             assert_eq!(again, entry.payload, "the control entry at {at} in {name}");
         }

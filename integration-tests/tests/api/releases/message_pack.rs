@@ -7,17 +7,6 @@ use super::to_hex;
 /// The key of the object that stands for a value of type bin, in hex.
 const BINARY: &str = "(bin)";
 
-pub(super) fn encode_number(number: u64) -> Vec<u8> {
-    let (marker, width) = match number {
-        0..0x80 => return vec![number as u8],
-        0x80..0x100 => (0xcc, 1),
-        0x100..0x1_0000 => (0xcd, 2),
-        0x1_0000..0x1_0000_0000 => (0xce, 4),
-        _ => (0xcf, 8),
-    };
-    [&[marker], &number.to_be_bytes()[8 - width..]].concat()
-}
-
 /// Takes one value from the front. Nodes send no floats and no negative numbers.
 pub(super) fn decode(bytes: &mut &[u8]) -> Value {
     let marker = number(bytes, 1) as u8;

@@ -4,9 +4,6 @@
 
 mod checksums;
 mod data;
-mod excuses;
-mod facts;
-mod frames;
 mod image;
 mod kafka;
 mod layout;
@@ -14,9 +11,7 @@ mod legacy;
 mod levels;
 mod message_pack;
 mod services;
-mod sessions;
 mod stored;
-mod usage;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
