@@ -9,28 +9,28 @@ use crate::kit::archives::{Scratch, append, command, ends_with, numbers, run};
 use crate::kit::daemon;
 
 #[test]
-fn a_new_log_has_level_5_and_its_backup_and_its_archive_open() {
+fn a_new_log_has_level_6_and_its_backup_and_its_archive_open() {
     let level = |log: &Client| block_on(log.status()).unwrap().level;
-    assert_eq!(block_on(async { MemoryLog::new().client().status().await }).unwrap().level, 5);
+    assert_eq!(block_on(async { MemoryLog::new().client().status().await }).unwrap().level, 6);
     let dir = Scratch::new();
     let [data, backup, archive, restored] =
         ["data", "backup", "archive", "restored"].map(|name| dir.path(name));
     let (node, log) = dir.node("data", &[]);
-    assert_eq!(level(&log), 5);
+    assert_eq!(level(&log), 6);
     append(&log, 0..3);
     run!(0, "archive {archive} --endpoints {}", node.address());
     node.stop();
 
     run!(0, "backup {data} {backup}");
     let (_node, log) = dir.node("backup", &[]);
-    assert_eq!((level(&log), numbers(&log)), (5, vec![0, 1, 2]));
+    assert_eq!((level(&log), numbers(&log)), (6, vec![0, 1, 2]));
 
     let description = fs::read_to_string(format!("{archive}/archive.json")).unwrap();
     assert!(description.contains("\"level\":2"), "released programs refuse {description}");
     run!(0, "restore {archive} {restored}");
     let (node, log) = dir.node("restored", &[]);
     run!(0, "upgrade --endpoints {}", node.address());
-    assert_eq!((level(&log), numbers(&log)), (5, vec![0, 1, 2]));
+    assert_eq!((level(&log), numbers(&log)), (6, vec![0, 1, 2]));
 }
 
 /// Commit 18eedb1 wrote this directory at level 1: 3,000 numbers, the first of them trimmed.
