@@ -211,7 +211,7 @@ impl Look {
 
 /// Runs for ever.
 pub(crate) async fn run(gateway: Arc<Gateway>) {
-    tokio::join!(keep_looking(&gateway), upgrade::wait_for_version_3(&gateway));
+    tokio::join!(keep_looking(&gateway), upgrade::wait_for_newest_version(&gateway));
 }
 
 async fn keep_looking(gateway: &Gateway) {

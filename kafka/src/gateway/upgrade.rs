@@ -1,40 +1,47 @@
-//! Switches the log from version 2 of the commands to version 3, and refuses what the present
+//! Switches the log from version 2 of the commands to the later ones, and refuses what the present
 //! version lacks.
 
 use std::time::Duration;
 
 use loglog_gateway::cleaner::Setback;
-use loglog_proto::versions::GATEWAYS_3;
+use loglog_proto::versions::{GATEWAYS_3, GATEWAYS_4};
 use slog::info;
 use tokio::time::sleep;
 
 use crate::error::{Verdict, require};
 use crate::gateway::Gateway;
-use crate::state::command::Command;
+use crate::state::command::{Command, VERSION_NEWEST};
 
-/// Between two looks at the cluster's level, while the commands have version 2.
+/// Between two looks at the cluster's level, while the commands have an earlier version.
 const LEVEL_POLL: Duration = Duration::from_secs(1);
 
-pub(crate) async fn switch_to_3_if_due(gateway: &Gateway) -> Result<(), Setback> {
-    let is_due = || {
-        let state = &gateway.replica().state;
-        state.version() == 2 && state.brokers.all_know(3)
-    };
-    if !is_due() || gateway.log.status().await?.level < GATEWAYS_3 {
-        return Ok(());
-    }
-    gateway.catch_up().await?;
-    if is_due() {
-        let at = gateway.submit(Command::SwitchTo3).await?.at;
-        info!(gateway.logger, "commands have version 3 from now on"; "offset" => at);
+/// Each version after 2, with the level that it needs and the command that begins it.
+const SWITCHES: [(u8, u32, Command); 2] =
+    [(3, GATEWAYS_3, Command::SwitchTo3), (4, GATEWAYS_4, Command::SwitchTo4)];
+
+/// Switches as far as the cluster's level and all living gateways allow.
+pub(crate) async fn switch_beyond_2_if_due(gateway: &Gateway) -> Result<(), Setback> {
+    for (version, level, switch) in SWITCHES {
+        let is_due = || {
+            let state = &gateway.replica().state;
+            state.version() + 1 == version && state.brokers.all_know(version)
+        };
+        if !is_due() || gateway.log.status().await?.level < level {
+            continue;
+        }
+        gateway.catch_up().await?;
+        if is_due() {
+            let at = gateway.submit(switch).await?.at;
+            info!(gateway.logger, "commands have version {} from now on", version; "offset" => at);
+        }
     }
     Ok(())
 }
 
-/// Ends once the log has version 3. Only an outage of the log makes an attempt fail.
-pub(crate) async fn wait_for_version_3(gateway: &Gateway) {
-    while gateway.replica().state.version() < 3 {
-        let _ = switch_to_3_if_due(gateway).await;
+/// Ends once the log has the newest version. Only an outage of the log makes an attempt fail.
+pub(crate) async fn wait_for_newest_version(gateway: &Gateway) {
+    while gateway.replica().state.version() < VERSION_NEWEST {
+        let _ = switch_beyond_2_if_due(gateway).await;
         sleep(LEVEL_POLL).await;
     }
 }

@@ -18,8 +18,8 @@ use crate::state::timing::Timing;
 use crate::state::topics::PartitionId;
 
 const MAGIC: &[u8] = loglog_client::checkpoint::KAFKA_MAGIC;
-/// Apply follows version 1 until the log has a `Switch`, and version 2 until a `SwitchTo3`.
-pub(crate) const VERSION_NEWEST: u8 = 3;
+/// Apply follows version 1 until the log has a `Switch`. Each later version has its own switch.
+pub(crate) const VERSION_NEWEST: u8 = 4;
 
 /// Something for each of several partitions, under the names of their topics.
 pub(crate) type ByTopic<T> = Vec<(String, Vec<(i32, T)>)>;
@@ -177,6 +177,9 @@ pub(crate) enum Command {
     },
     /// Removes deleted topics for good.
     PurgeTopics(Vec<Deletion>),
+
+    /// Apply follows version 4 from here on. It is void before a `SwitchTo3`.
+    SwitchTo4,
 }
 
 /// The topic with this `id`, as the entry `at` has deleted it.
@@ -353,6 +356,7 @@ impl Command {
             | Self::Beat { .. }
             | Self::SetTiming { .. } => 2,
             Self::SwitchTo3 | Self::UndeleteTopic { .. } | Self::PurgeTopics(_) => 3,
+            Self::SwitchTo4 => 4,
             _ => 1,
         }
     }
@@ -374,8 +378,9 @@ impl Command {
     ) -> Bytes {
         let mut bytes = Vec::with_capacity(256);
         bytes.extend_from_slice(MAGIC);
-        // Version 3 changes no older command, and the trimmers in programs of 0.2.0 know no later byte.
-        bytes.push(version.min(2).max(self.first_version()));
+        // Version 3 changes no older command, so these keep the byte 2. From version 4 on each
+        // command stops an older gateway, also one that has begun at a checkpoint behind the switch.
+        bytes.push(if version == 3 { 2 } else { version }.max(self.first_version()));
         rmp_serde::encode::write(&mut bytes, &(request, tenure, self)).expect("a vector takes all");
         bytes.reserve_exact(data.iter().map(Bytes::len).sum());
         data.iter().for_each(|part| bytes.extend_from_slice(part));

@@ -313,7 +313,8 @@ impl State {
                 self.version.0.insert((), 3);
                 self.spans.begin(at);
             }
-            Command::SwitchTo3 => {}
+            Command::SwitchTo4 if self.version() == 3 => self.version.0.insert((), 4),
+            Command::SwitchTo3 | Command::SwitchTo4 => {}
         }
         Ok(outcome)
     }

@@ -29,7 +29,7 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
 }
 
 fn switches() -> impl Iterator<Item = Command> {
-    [Command::Switch, Command::SwitchTo3].into_iter()
+    [Command::Switch, Command::SwitchTo3, Command::SwitchTo4].into_iter()
 }
 
 /// A state without a log. Its entries have the offsets 1, 2, 3 and so on.

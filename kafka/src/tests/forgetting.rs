@@ -191,7 +191,7 @@ async fn the_switch_waits_until_no_older_gateway_lives_and_reaches_checkpoints()
 }
 
 #[tokio::test]
-async fn version_3_waits_until_no_older_gateway_lives_and_only_then_reaches_the_store() {
+async fn each_version_waits_until_no_older_gateway_lives_and_only_then_reaches_the_store() {
     let log = MemoryLog::new();
     let rig = Rig::without_switch(log.client()).await.unwrap();
     let versions_after = async |id, known| {
@@ -203,4 +203,6 @@ async fn version_3_waits_until_no_older_gateway_lives_and_only_then_reaches_the_
     assert_eq!(versions_after(2, b"\x02").await, (2, Some(2)));
     assert_eq!(versions_after(1, b"\x03").await, (2, Some(2)));
     assert_eq!(versions_after(2, b"\x03").await, (3, Some(3)));
+    assert_eq!(versions_after(1, b"\x04").await, (3, Some(3)));
+    assert_eq!(versions_after(2, b"\x04").await, (4, Some(4)));
 }

@@ -28,6 +28,7 @@ use crate::testing::{Rig, hex};
 const VERSION_1: &str = include_str!("../testing/version-1.txt");
 const VERSION_2: &str = include_str!("../testing/version-2.txt");
 const VERSION_3: &str = include_str!("../testing/version-3.txt");
+const VERSION_4: &str = include_str!("../testing/version-4.txt");
 
 /// The entries at the offsets 1, 2, 3 and so on.
 fn story() -> Vec<Command> {
@@ -145,6 +146,17 @@ fn story_of_version_3() -> Vec<Command> {
     ]
 }
 
+/// What version 4 adds.
+fn story_of_version_4() -> Vec<Command> {
+    vec![
+        Command::Switch,
+        Command::SwitchTo4,
+        Command::SwitchTo3,
+        Command::SwitchTo4,
+        create("t", 1, ""),
+    ]
+}
+
 /// The bytes of each entry and of the rows that it changes, and the tags of those rows.
 fn tell(story: Vec<Command>) -> (Vec<String>, BTreeSet<u8>) {
     let (mut state, mut lines, mut tags) = (State::default(), Vec::new(), BTreeSet::new());
@@ -193,11 +205,18 @@ fn version_2_keeps_its_bytes_and_their_meaning() {
 
 #[test]
 fn version_3_keeps_its_bytes_and_their_meaning() {
-    let (lines, mut tags) = tell(story_of_version_3());
-    tags.extend([story(), story_of_version_2()].into_iter().flat_map(|it| tell(it).1));
+    let (lines, _) = tell(story_of_version_3());
+    assert!(VERSION_3.lines().eq(&lines), "version-3.txt differs from:\n{}", lines.join("\n"));
+}
+
+#[test]
+fn version_4_keeps_its_bytes_and_their_meaning() {
+    let (lines, mut tags) = tell(story_of_version_4());
+    let earlier = [story(), story_of_version_2(), story_of_version_3()];
+    tags.extend(earlier.into_iter().flat_map(|it| tell(it).1));
     let tables = tags.iter().filter(|tag| !Sequences::owns(&[**tag])).count();
     assert_eq!(tables, State::default().tables().len(), "the stories leave out a table");
-    assert!(VERSION_3.lines().eq(&lines), "version-3.txt differs from:\n{}", lines.join("\n"));
+    assert!(VERSION_4.lines().eq(&lines), "version-4.txt differs from:\n{}", lines.join("\n"));
 }
 
 #[tokio::test]
@@ -212,11 +231,11 @@ async fn foreign_entries_are_skipped_and_later_commands_refused() {
     let mut replica = Replica::load(&rig.gateway.snapshot().await.unwrap().view).unwrap();
     assert_eq!(replica.state.version(), 1);
     drop(rig);
-    let later = log.client().as_service().append(&b"\xffLLkafka\x04"[..]).await.unwrap();
+    let later = log.client().as_service().append(&b"\xffLLkafka\x05"[..]).await.unwrap();
     let entry = LastEntry { offset: later.offset, end: later.end, term: later.term };
-    let refusal = replica.apply(entry, Content::Service(b"\xffLLkafka\x04"), |_| {}).unwrap_err();
+    let refusal = replica.apply(entry, Content::Service(b"\xffLLkafka\x05"), |_| {}).unwrap_err();
     let refusal = refusal.to_string();
-    assert!(refusal.contains("version 4, which a later release has written: upgrade"), "{refusal}");
+    assert!(refusal.contains("version 5, which a later release has written: upgrade"), "{refusal}");
 }
 
 #[test]
@@ -224,10 +243,10 @@ fn a_later_store_is_refused_and_not_replaced() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let database = redb::Database::create(file.path()).unwrap();
     let transaction = database.begin_write().unwrap();
-    Schema::new("version").write(&transaction).unwrap().insert(&(), &4_u64).unwrap();
+    Schema::new("version").write(&transaction).unwrap().insert(&(), &5_u64).unwrap();
     transaction.commit().unwrap();
     drop(database);
     let refusal = crate::GatewayError::from(Store::open(file.path()).err().unwrap());
-    assert!(refusal.to_string().contains("version 4, which a later release has written: use"));
+    assert!(refusal.to_string().contains("version 5, which a later release has written: use"));
     assert_eq!(refusal.remedy(), Remedy::Operator);
 }

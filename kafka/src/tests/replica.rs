@@ -110,6 +110,7 @@ impl Dice {
                 beat_with(Beat { owned: flag.then(Default::default), ..heartbeat(id, epoch) })
             }
             37 => Command::SetTiming { group: "g".into(), timing: Default::default() },
+            31 if flag && state.version() == 3 => Command::SwitchTo4,
             31 if flag => Command::SwitchTo3,
             31 => Command::Mark,
             32 => Command::Piece {

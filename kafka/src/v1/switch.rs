@@ -7,14 +7,14 @@ use loglog_proto::versions::GATEWAYS_2;
 use slog::info;
 
 use crate::gateway::Gateway;
-use crate::gateway::upgrade::switch_to_3_if_due;
+use crate::gateway::upgrade::switch_beyond_2_if_due;
 use crate::state::command::Command;
 
 /// A switch stops older gateways for good. So it waits until the operator has given up the way
 /// back by `loglog upgrade`, and until no such gateway lives.
 pub(crate) async fn switch_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback> {
     switch_to_2_if_due(gateway).await?;
-    switch_to_3_if_due(gateway).await
+    switch_beyond_2_if_due(gateway).await
 }
 
 async fn switch_to_2_if_due(gateway: &Arc<Gateway>) -> Result<(), Setback> {
