@@ -15,6 +15,7 @@ mod options;
 #[cfg(not(target_os = "linux"))]
 mod other_unix;
 pub mod path;
+pub mod private;
 mod simulated;
 mod socket;
 pub mod text;

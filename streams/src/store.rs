@@ -17,9 +17,10 @@ use loglog_gateway::cleaner::STREAMS;
 use loglog_gateway::rows::{Checked, Field, Rows, Schema};
 use loglog_gateway::shell::folder::{DraftFile, Folder};
 use loglog_gateway::{checkpoint, contained};
+use loglog_platform::private;
 use loglog_proto::entry::PREFIX;
 use parking_lot::Mutex;
-use redb::backends::InMemoryBackend;
+use redb::backends::{FileBackend, InMemoryBackend};
 use redb::{
     Database, Durability, ReadOnlyDatabase, ReadTransaction, ReadableDatabase as _, ReadableTable,
     WriteTransaction,
@@ -186,7 +187,9 @@ impl Store {
     }
 
     fn at(folder: Arc<Folder>, file: &Path) -> Result<Self, StoreError> {
-        Ok(Self::of(folder, Database::builder().set_cache_size(CACHE_BYTES).create(file)?))
+        let file = FileBackend::new(private::file().read(true).create(true).open(file)?);
+        let database = Database::builder().set_cache_size(CACHE_BYTES).create_with_backend(file)?;
+        Ok(Self::of(folder, database))
     }
 
     /// An empty store that has no file.

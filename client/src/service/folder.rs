@@ -4,11 +4,12 @@
 //! so a rename replaces a store whole. Snapshots pass through files without a name.
 
 use std::fs::{self, File, TryLockError};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use loglog_platform::private;
 use tokio_util::sync::CancellationToken;
 
 use super::digest::ByteDigester;
@@ -33,7 +34,7 @@ struct Locked {
 }
 
 fn lock(path: &Path) -> io::Result<File> {
-    let (file, began) = (File::create(path.join("lock"))?, Instant::now());
+    let (file, began) = (private::file().create(true).open(path.join("lock"))?, Instant::now());
     loop {
         match file.try_lock() {
             Ok(()) => return Ok(file),
@@ -67,10 +68,13 @@ impl Folder {
     /// The folder cannot be used, or another replica has it.
     pub fn open(path: &Path, version: u32) -> io::Result<Self> {
         let opening = || {
-            fs::create_dir_all(path)?;
+            private::folder().recursive(true).create(path)?;
             let (path, is_closed) = (std::path::absolute(path)?, CancellationToken::new());
             let folder = Self(Arc::new(Locked { _lock: lock(&path)?, path, version, is_closed }));
             let current = folder.read_current()?.map(|(place, _)| place);
+            if let Some(place) = &current {
+                private::restrict(place);
+            }
             for entry in fs::read_dir(&folder.0.path)? {
                 let entry = entry?;
                 if is_place(&entry.file_name().to_string_lossy()) && Some(entry.path()) != current {
@@ -114,13 +118,14 @@ impl Folder {
         self.read_current().is_ok_and(|it| it.is_some_and(|(place, _)| place.is_dir()))
     }
 
-    /// An empty place, which goes at the next start unless it is adopted.
+    /// An empty place, which goes at the next start unless it is adopted. Other users cannot enter
+    /// it, whatever modes a store gives to its files.
     ///
     /// # Errors
     /// It cannot be created.
     pub fn new_place(&self) -> io::Result<PathBuf> {
         let place = self.unused_path();
-        fs::create_dir(&place).map(|()| place)
+        private::folder().create(&place).map(|()| place)
     }
 
     fn unused_path(&self) -> PathBuf {
@@ -143,8 +148,9 @@ impl Folder {
     pub fn adopt(&self, place: &Path) -> io::Result<Option<PathBuf>> {
         let (Locked { path, version, .. }, before) = (&*self.0, self.read_current()?);
         let (draft, name) = (path.join("current.new"), place.file_name().unwrap_or_default());
-        fs::write(&draft, format!("{} {version}\n", name.display()))?;
-        File::open(&draft)?.sync_all()?;
+        let mut file = private::replace(&draft)?;
+        writeln!(file, "{} {version}", name.display())?;
+        file.sync_all()?;
         fs::rename(draft, path.join(CURRENT))?;
         File::open(path)?.sync_all()?;
         Ok(before.map(|(place, _)| place))
@@ -166,7 +172,7 @@ impl Folder {
     /// The file cannot be created.
     pub fn spool(&self) -> io::Result<SavedState> {
         let path = self.unused_path();
-        let file = File::create_new(&path)?;
+        let file = private::file().read(true).create_new(true).open(&path)?;
         fs::remove_file(path)?;
         Ok(SavedState::in_file(file, self.0.is_closed.clone()))
     }
@@ -186,6 +192,23 @@ impl Folder {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_folder_and_its_places_are_private_and_an_older_place_becomes_so() {
+        use std::os::unix::fs::PermissionsExt as _;
+
+        let root = tempfile::tempdir().unwrap();
+        let mode = |path: &Path| path.metadata().unwrap().permissions().mode() & 0o777;
+        let path = root.path().join("service");
+        let folder = Folder::open(&path, 1).unwrap();
+        let place = folder.new_place().unwrap();
+        folder.adopt(&place).unwrap();
+        assert_eq!([mode(&path), mode(&place), mode(&path.join(CURRENT))], [0o700, 0o700, 0o600]);
+        drop(folder);
+        fs::set_permissions(&place, fs::Permissions::from_mode(0o755)).unwrap();
+        Folder::open(&path, 1).unwrap();
+        assert_eq!(mode(&place), 0o700);
+    }
 
     #[test]
     fn a_start_keeps_only_the_adopted_place_and_the_users_files() {

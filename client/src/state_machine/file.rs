@@ -13,6 +13,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use loglog_platform::private;
 use loglog_proto::{ClusterId, Length, crc32c_append};
 
 use super::error::SnapshotError;
@@ -54,8 +55,9 @@ impl SnapshotFile {
         })?;
         let lock = beside(&path, ".lock");
         let failed = |what, source| SnapshotError::Io { what, path: lock.clone(), source };
-        let options = File::options().create(true).truncate(false).write(true).open(&lock);
+        let options = private::file().create(true).open(&lock);
         let file = options.map_err(|source| failed("open", source))?;
+        private::restrict(&path);
         match file.try_lock() {
             Ok(()) => Ok(Self { path, lock: file, owner: std::process::id() }),
             Err(TryLockError::WouldBlock) => Err(SnapshotError::InUse { path }),
@@ -95,7 +97,7 @@ impl SnapshotFile {
             let path = path.clone();
             move |source| SnapshotError::Io { what, path, source }
         };
-        let file = File::create(&path).map_err(failed("create"))?;
+        let file = private::replace(&path).map_err(failed("create"))?;
         let mut to = Summing::new(BufWriter::new(file));
         to.to.write_all(&[0; HEADER]).map_err(failed("write"))?;
         let written = body(&mut to);

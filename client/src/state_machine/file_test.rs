@@ -139,6 +139,23 @@ fn a_body_that_fails_leaves_the_last_snapshot() {
 }
 
 #[test]
+fn a_snapshot_is_private_and_an_older_one_becomes_so() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let (_dir, file, _) = whole(b"first");
+    let path = file.path().to_owned();
+    let mode = || path.metadata().unwrap().permissions().mode() & 0o777;
+    let readable = || std::fs::Permissions::from_mode(0o644);
+    std::fs::File::create(file.temporary()).unwrap().set_permissions(readable()).unwrap();
+    file.write(cluster(), place(204), |to| to.write_all(b"second")).unwrap();
+    assert_eq!(mode(), 0o600);
+    drop(file);
+    std::fs::set_permissions(&path, readable()).unwrap();
+    SnapshotFile::lock(path.clone()).unwrap();
+    assert_eq!(mode(), 0o600);
+}
+
+#[test]
 fn a_disk_that_fails_is_named() {
     let (dir, file, _) = whole(b"first");
     std::fs::create_dir(file.temporary()).unwrap();

@@ -1,9 +1,10 @@
 //! A gateway's `--data`: one store, and drafts that are to replace it.
 
-use std::fs::{self, DirBuilder, File, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io::ErrorKind;
-use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+
+use loglog_platform::private;
 
 use crate::error::StoreError;
 
@@ -21,7 +22,7 @@ pub struct DraftFile(PathBuf);
 impl Folder {
     /// Makes the folder if it is missing, and removes the drafts that a crash has left.
     pub fn lock(dir: &Path, file: &str, draft_prefix: &'static str) -> Result<Self, StoreError> {
-        DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+        private::folder().recursive(true).create(dir)?;
         let locked = File::open(dir)?;
         match locked.try_lock() {
             Ok(()) => {}
@@ -34,7 +35,9 @@ impl Folder {
                 fs::remove_file(found.path())?;
             }
         }
-        Ok(Self { file: dir.join(file), draft_prefix, locked })
+        let file = dir.join(file);
+        private::restrict(&file);
+        Ok(Self { file, draft_prefix, locked })
     }
 
     /// The store's file.

@@ -3,11 +3,11 @@
 //! Saves between two durable ones may leave hundreds of megabytes in the page cache. One sync of
 //! them all would keep the disk from the log for half a second.
 
-use std::fs::OpenOptions;
 use std::ops::Bound;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
+use loglog_platform::private;
 use redb::backends::FileBackend;
 use redb::{BackendError, Database, StorageBackend};
 
@@ -26,7 +26,7 @@ struct Paced<B> {
 
 /// Opens the database in `path`. Unless it `is_new`, the file must exist.
 pub(super) fn open(path: &Path, is_new: bool) -> StoreResult<Database> {
-    let file = OpenOptions::new().read(true).write(true).create(is_new).open(path)?;
+    let file = private::file().read(true).create(is_new).open(path)?;
     let paced = Paced { file: FileBackend::new(file), unsynced_bytes: AtomicUsize::new(0) };
     Ok(Database::builder().set_cache_size(CACHE_BYTES).create_with_backend(paced)?)
 }
