@@ -90,6 +90,9 @@ pub struct SpaceReport {
     pub waits: u64,
     /// The sum of their waits.
     pub waited_ms: u64,
+    /// Once it was asked to erase: its files have nothing that was deleted before this offset.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub erased_before: Option<Offset>,
 }
 
 /// A replicated service's hold has its name and this.

@@ -12,6 +12,10 @@ pub const PIECE: u8 = 0;
 /// The kind of entries that other services leave in the log, as they leave those of users.
 pub const HISTORY: u8 = 0xff;
 
+/// An entry under this name asks all gateways to erase what was deleted before it from their files.
+/// It changes no state, and no hold has this name, so it is dead at once.
+pub const ERASURE: &str = "erasure";
+
 /// A service entry that begins with the common header.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Named<'a> {

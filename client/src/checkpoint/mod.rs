@@ -19,6 +19,8 @@ use loglog_proto::{Length, Offset};
 
 #[doc(hidden)]
 pub use self::commands::{KAFKA, KAFKA_MAGIC, STREAMS, streams_magic};
+#[doc(hidden)]
+pub use self::header::ERASURE;
 pub use self::header::{HISTORY, Named, PIECE};
 #[doc(hidden)]
 pub use self::owners::Owners;

@@ -207,6 +207,41 @@ impl Trimmer {
         Ok(None)
     }
 
+    /// How far trims could get once the gateways have moved their holds, but not beyond `end`. They
+    /// surely get to the start of the answer, and never beyond its end. Each call reads on until
+    /// both are equal. It trims nothing.
+    ///
+    /// # Errors
+    /// The log fails.
+    pub async fn look_ahead(
+        &mut self,
+        log: &Client,
+        own: &str,
+        holds: &Holds,
+        mut end: Offset,
+        seen: &Owners,
+    ) -> Result<Range<Offset>, Error> {
+        // The nodes' retention takes what is overdue, whoever needs it, but it passes no hold.
+        let mut holds = holds.clone();
+        if holds.retention_start > holds.start {
+            holds.start = base_of(log, holds.retention_start.min(end)).await?;
+        }
+        self.note_archivers(log, &holds).await?;
+        end = self.archivers.first().map_or(end, |(at, _)| end.min(*at));
+        for (at, _) in &holds.saved_cursors {
+            if (holds.start..end).contains(at) && base_of(log, *at).await? == *at {
+                end = *at;
+            }
+        }
+        let checked = self.check(log, own, &holds, end, seen).await?;
+        let possible = self.needed.as_ref().map_or(end, |(at, _)| end.min(*at));
+        let whole_segments = async |offset: Offset| match offset.max(holds.start) {
+            offset if offset < holds.end => base_of(log, offset).await,
+            offset => Ok(offset),
+        };
+        Ok(whole_segments(checked.min(possible)).await?..whole_segments(possible).await?)
+    }
+
     /// An archiver needs every byte, and saves its cursor at the base of a segment. Other readers
     /// lose nothing here, since no user's entry is trimmed.
     async fn spare_archivers(
@@ -405,6 +440,26 @@ mod tests {
         assert_eq!(start_with(at[1]).await, at[1]);
         assert_eq!(start_with(at[0]).await, at[1]);
         assert_eq!(start_with(at[2]).await, at[2]);
+    }
+
+    #[tokio::test]
+    async fn a_look_ahead_stops_at_an_archiver_and_at_a_users_entry_that_is_not_overdue() {
+        let memory = MemoryLog::new();
+        let (log, dead) = (&memory.client().as_service(), Named::header(KAFKA, PIECE));
+        log.append(dead.clone()).await.unwrap();
+        let users = memory.client().append("mine").await.unwrap();
+        let last = log.append(dead).await.unwrap();
+        let mut holds = log.holds().await.unwrap();
+        let look = async |holds: &Holds| {
+            let (mut trimmer, unseen) = (Trimmer::default(), Owners::since(holds.end));
+            trimmer.look_ahead(log, KAFKA, holds, holds.end, &unseen).await.unwrap()
+        };
+        assert_eq!(look(&holds).await, users.offset..users.offset);
+        holds.retention_start = users.end;
+        assert_eq!(look(&holds).await, last.end..last.end);
+        holds.saved_cursors = vec![(last.offset, "archive/s3://a".into())];
+        assert_eq!(look(&holds).await, last.offset..last.offset);
+        assert_eq!(log.ends().await.unwrap().start, Offset::ZERO);
     }
 
     #[tokio::test]
