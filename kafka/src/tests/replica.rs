@@ -20,7 +20,7 @@ use crate::testing::Rig;
 use crate::testing::commands::*;
 use crate::v1::checkpoint;
 
-const KINDS: usize = 27;
+const KINDS: usize = 28;
 
 /// Makes commands that mostly fit the state.
 struct Dice {
@@ -211,7 +211,7 @@ async fn a_replica_from_a_store_or_a_checkpoint_goes_on_like_one_that_applied_al
             .unwrap();
         assert_eq!(digest(&first.gateway).await.unwrap(), digest(&new.gateway).await.unwrap());
     }
-    assert_eq!(whole.state.version(), 3);
+    assert_eq!(whole.state.version(), 4);
 }
 
 #[tokio::test]
