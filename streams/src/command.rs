@@ -22,13 +22,15 @@ pub(crate) const DATA_BYTES_MAX: usize = 2 << 20;
 /// The longest path or header value. Each later command for a stream copies these.
 pub(crate) const TEXT_BYTES_MAX: usize = 1024;
 
-/// When a request began, in milliseconds since 1970, and a random number.
+/// When a request's first piece was sent, in milliseconds since 1970, and a random number. The time
+/// counts only in a request with pieces.
 pub(crate) type RequestKey = (u64, u64);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Command {
     pub(crate) request: RequestKey,
-    /// The sender's clock. Streams expire by it, and so on all gateways at the same entry.
+    /// The members' time as the sender knew it, or 0. Streams expire by it, and so on all gateways
+    /// at the same entry.
     pub(crate) now_ms: u64,
     pub(crate) path: String,
     /// How many [`Action::Piece`] of this request hold the data before its own.

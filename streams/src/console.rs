@@ -12,7 +12,7 @@ use loglog_proto::shown::{PAGE_BYTES, PAGE_ROWS, Shown};
 use serde_json::{Value, json};
 
 use crate::command::Format;
-use crate::gateway::{Gateway, now_ms};
+use crate::gateway::Gateway;
 use crate::list::{self, describe};
 use crate::paths::{self, ROOT};
 use crate::reply::Failure;
@@ -67,7 +67,7 @@ fn find(gateway: &Gateway, question: &Question, right: Right) -> Result<Stream, 
     let path = paths::stored(gateway, &path)?;
     let found = gateway.store.read(|view| view.at_path(&path)).map_err(Failure::from)?;
     let why = || format!("there is no stream {name:?}: `loglog streams list` shows all");
-    found.filter(|it| it.is_alive(now_ms())).ok_or_else(|| Refused::not_found(why()))
+    found.filter(|it| it.is_alive(gateway.time_ms())).ok_or_else(|| Refused::not_found(why()))
 }
 
 /// A page from the first message at the byte position `from` or behind it.

@@ -193,6 +193,8 @@ impl Runner<'_> {
                 never = Box::pin(trash::make_room(&cleaning)) => match never {},
             }
         });
+        let timed = Arc::clone(&gateway);
+        machine::spawn_in(tasks, async move { match timed.keep_time().await {} });
         let freeing = uploads::run(Arc::clone(&gateway));
         machine::spawn_in(tasks, async { match freeing.await {} });
         tokio::select! {

@@ -9,7 +9,7 @@ use loglog_ingress::rights::Right;
 use serde_json::{Value, json};
 
 use crate::error::StoreError;
-use crate::gateway::{Gateway, now_ms};
+use crate::gateway::Gateway;
 use crate::pages::View;
 use crate::paths::{self, ROOT};
 use crate::reply::Failure;
@@ -61,10 +61,10 @@ pub(crate) async fn page(
     let permissions = question.caller.permissions.clone();
     // The work holds the permit, also if its client hangs up.
     let permit = gateway.fetcher.reads.take(question.caller.owner, 1).await;
-    let lost = gateway.lost_stream();
+    let (lost, now_ms) = (gateway.lost_stream(), gateway.time_ms());
     let listing = move |view: &View| -> Result<Vec<_>, StoreError> {
         let _permit = permit;
-        let found = first(view, &permissions, wanted, limit + 1)?;
+        let found = first(view, &permissions, wanted, limit + 1, now_ms)?;
         found.iter().map(|it| describe(view, it, &permissions, lost)).collect()
     };
     let mut found = gateway.with_store(|it| it.read(listing)).await.map_err(Failure::from)?;
@@ -100,8 +100,9 @@ fn first(
     permissions: &Permissions,
     mut wanted: Range<String>,
     count: usize,
+    now_ms: u64,
 ) -> Result<Vec<Stream>, StoreError> {
-    let (mut found, now_ms) = (Vec::new(), now_ms());
+    let mut found = Vec::new();
     for Range { start, end } in visible(permissions) {
         for row in view.paths.starting_at((&start).max(&wanted.start))? {
             let (path, id) = row?;

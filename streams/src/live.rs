@@ -5,10 +5,10 @@ use std::time::Duration;
 use futures_util::stream::iter;
 use futures_util::{Stream, StreamExt as _};
 use hyper::StatusCode;
+use loglog_platform::clock::unix_ms;
 use serde_json::json;
 
 use crate::access::Permit;
-use crate::gateway::now_ms;
 use crate::reply::Reply;
 
 /// How long a live read stays silent: less than proxies allow.
@@ -24,7 +24,7 @@ pub(crate) fn wait_max(permit: &Permit) -> Duration {
 
 /// A cursor above the client's, so that no cache answers its next request with this response.
 pub(crate) fn next_cursor(sent: Option<u64>) -> u64 {
-    let now = now_ms().saturating_sub(CACHE_CURSOR_EPOCH_MS) / CACHE_CURSOR_INTERVAL_MS;
+    let now = unix_ms().saturating_sub(CACHE_CURSOR_EPOCH_MS) / CACHE_CURSOR_INTERVAL_MS;
     sent.filter(|sent| *sent >= now)
         .map_or(now, |sent| sent.saturating_add(rand::random_range(1..=180)))
 }

@@ -6,7 +6,7 @@ use hyper::StatusCode;
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, percent_encode};
 
 use crate::command::TEXT_BYTES_MAX;
-use crate::gateway::{Gateway, now_ms};
+use crate::gateway::Gateway;
 use crate::reply::Failure;
 
 /// Each stream's path begins so.
@@ -63,7 +63,7 @@ pub(crate) fn stored(gateway: &Gateway, spelled: &str) -> Result<String, Failure
     if !is_plain(spelled) {
         // An earlier release has made streams at every path, as it was spelled.
         let exact = gateway.store.read(|view| view.at_path(spelled))?;
-        if exact.is_some_and(|stream| !stream.is_expired(now_ms())) {
+        if exact.is_some_and(|stream| !stream.is_expired(gateway.time_ms())) {
             return Ok(spelled.to_owned());
         }
     }

@@ -15,7 +15,7 @@ use crate::access::Permit;
 use crate::body::MESSAGE_BYTES_MAX;
 use crate::command::{Action, Format, Lifetime};
 use crate::connections::Direction;
-use crate::gateway::{Gateway, command, now_ms};
+use crate::gateway::{Gateway, command};
 use crate::live::{self, Control, next_cursor};
 use crate::memory::Memory;
 use crate::pages::PAGE_BYTES;
@@ -109,7 +109,10 @@ pub(crate) async fn get(
 async fn find(gateway: &Arc<Gateway>, path: &str, permit: &Permit) -> Result<Stream, Failure> {
     let path = &paths::stored(gateway, path)?;
     let mut found = gateway.store.read(|view| view.at_path(path))?;
-    if found.as_ref().is_some_and(|stream| stream.is_expired(now_ms())) {
+    if found.as_ref().is_some_and(|stream| stream.expires_ms.is_some()) {
+        gateway.know_time().await?;
+    }
+    if found.as_ref().is_some_and(|stream| stream.is_expired(gateway.time_ms())) {
         gateway.submit_for(permit, &command(path, Action::Tick), Vec::new()).await?;
         found = gateway.store.read(|view| view.at_path(path))?;
     }
@@ -141,8 +144,9 @@ struct Reader {
 
 impl Reader {
     async fn touch(&mut self) {
-        if self.stream.deadline(now_ms()) > self.stream.expires_ms {
-            self.stream.touch(now_ms());
+        let now_ms = self.gateway.time_ms();
+        if self.stream.deadline(now_ms) > self.stream.expires_ms {
+            self.stream.touch(now_ms);
             self.gateway.touch(self.stream.id).await;
         }
     }

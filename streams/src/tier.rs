@@ -10,7 +10,7 @@ use loglog_gateway::cleaner::LocalLimits;
 use tokio::time::sleep;
 
 use crate::chunks::stream_id;
-use crate::gateway::{Gateway, now_ms};
+use crate::gateway::Gateway;
 
 /// The pause between two searches is a 16th of the age, within these bounds. Each may read a
 /// segment.
@@ -32,8 +32,9 @@ impl Tier {
 /// and none is copied again and again.
 pub(crate) async fn run(gateway: &Gateway) -> Infallible {
     let Some(Tier { age, young_from }) = &gateway.tier else { std::future::pending().await };
+    while gateway.know_time().await.is_err() {}
     loop {
-        let time = UNIX_EPOCH + Duration::from_millis(now_ms()).saturating_sub(*age);
+        let time = UNIX_EPOCH + Duration::from_millis(gateway.time_ms()).saturating_sub(*age);
         if let Ok(offset) = gateway.log.offset_at_on_nodes(time).await {
             young_from.store(offset.get(), Relaxed);
         }

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 use crate::apply::TRASH;
 use crate::chunks::stream_id;
 use crate::command::{Action, PURGED_MAX, TEXT_BYTES_MAX, TrashKey};
-use crate::gateway::{Gateway, command, now_ms};
+use crate::gateway::{Gateway, command};
 use crate::list;
 use crate::pages::View;
 use crate::paths::{self, ROOT};
@@ -96,7 +96,7 @@ pub(crate) async fn list(gateway: &Arc<Gateway>, question: &Question) -> Result<
             && permissions.has(Right::Describe, Kind::Stream, &paths::name(&it.path))
     };
     let _permit = gateway.fetcher.reads.take(question.caller.owner, 1).await;
-    let (found, now_ms) = (find(gateway, is_wanted).await?, now_ms());
+    let (found, now_ms) = (find(gateway, is_wanted).await?, gateway.time_ms());
     Ok(found
         .iter()
         .filter(|it| now_ms < it.key.0)

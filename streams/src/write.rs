@@ -15,7 +15,7 @@ use crate::body::Cutter;
 use crate::command::{
     Action, Author, Command, Create, Format, Progress, SUBJECT_BYTES_MAX, Subject,
 };
-use crate::gateway::{Gateway, command, now_ms};
+use crate::gateway::{Gateway, command};
 use crate::memory::{Memory, left_of};
 use crate::reply::{Failure, Reply};
 use crate::rules::{Outcome, Rejection, Stream};
@@ -112,7 +112,7 @@ async fn needs_senders(
 ) -> Result<bool, Failure> {
     let find = |path: &str| -> Result<_, Failure> {
         let found = gateway.store.read(|view| view.at_path(path))?;
-        Ok(found.filter(|it| it.is_alive(now_ms())).map(|it| it.authorship.has_senders))
+        Ok(found.filter(|it| it.is_alive(gateway.time_ms())).map(|it| it.authorship.has_senders))
     };
     let source = match &command.action {
         Action::Create(create) if senders::are_wanted(&head.headers)? => {
@@ -175,6 +175,7 @@ impl<'a> Upload<'a> {
         let mut command =
             Command { expected: version::expected(&head.headers)?, ..command(&path, action) };
         settled(gateway).await?;
+        gateway.know_time_for(&command).await?;
         if command.expected.is_some() {
             check_takes_conditions(gateway)?;
         }
@@ -215,7 +216,7 @@ impl<'a> Upload<'a> {
         }
         let refusal = || {
             let found = self.gateway.store.find_for(&self.command);
-            found.map(|it| it.foresee(&self.command, now_ms()))
+            found.map(|it| it.foresee(&self.command, self.gateway.time_ms()))
         };
         if refusal()?.is_some() {
             // Another gateway may just have made the stream.
@@ -234,11 +235,12 @@ impl<'a> Upload<'a> {
             return Ok(());
         }
         self.gateway.catch_up().await?;
+        let now_ms = self.gateway.time_ms();
         match self.gateway.store.read(|view| view.at_path(&self.command.path))? {
-            Some(it) if it.is_alive(now_ms()) && version::names_version(list, &it) => {
+            Some(it) if it.is_alive(now_ms) && version::names_version(list, &it) => {
                 Err(it.other_version().into())
             }
-            Some(it) if it.is_alive(now_ms()) => Ok(()),
+            Some(it) if it.is_alive(now_ms) => Ok(()),
             _ if creates => Ok(()),
             Some(it) if it.is_deleted => Err(Rejection::Deleted.into()),
             _ => Err(Rejection::Missing.into()),
@@ -250,6 +252,11 @@ impl<'a> Upload<'a> {
         if self.envelope.is_some() && self.stored_bytes > BODY_BYTES_MAX {
             let why = format!("with their senders, messages have at most {BODY_BYTES_MAX} bytes");
             return Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, why + ": send fewer at once"));
+        }
+        if self.open.is_none() {
+            // Apply drops the pieces of a request that has begun a day ago.
+            self.gateway.know_time().await?;
+            self.command.request.0 = self.gateway.time_ms();
         }
         let Command { request, pieces, ref path, .. } = self.command;
         let piece = Command { request, pieces, ..command(path, Action::Piece) };

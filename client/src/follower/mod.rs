@@ -6,6 +6,7 @@
 //!
 //! The locks here are std's, which work in the child of a Python program that has forked.
 
+mod clock;
 mod own;
 mod progress;
 
@@ -21,6 +22,7 @@ use loglog_proto::{Length, Offset, TermTag};
 use tokio::task::yield_now;
 use tokio::time::{Instant, Sleep, sleep};
 
+pub use self::clock::MembersClock;
 pub use self::own::OwnEntries;
 pub use self::progress::Progress;
 use crate::client::Client;

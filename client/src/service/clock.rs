@@ -1,23 +1,14 @@
 //! The time of a timed service, and the entries that wake it.
-//!
-//! A program's own wall clock is never read. It asks the leader for the time on which the members
-//! agree, and adds what its steady clock has counted since the answer. So it is never ahead of them.
 
 use std::convert::Infallible;
 use std::time::Duration;
 
-use loglog_proto::manage::Change;
-use loglog_proto::marks::millis;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::link::Shared;
-use crate::client::Client;
+use crate::follower::MembersClock;
 
-/// A steady clock that runs at a wrong rate, or rests while its machine sleeps, errs for so long.
-const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-/// The same while there is no sample yet, and proposals wait for one.
-const FIRST_INTERVAL: Duration = Duration::from_millis(100);
 /// The replica that has proposed last appends a wake-up at once. Each other one waits for a time in
 /// this range of milliseconds, in case that one has died.
 const STAND_IN_MS: std::ops::Range<u64> = 300..1000;
@@ -28,8 +19,7 @@ const WAKE_PATIENCE: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Clock {
-    /// When the leader's last answer came, and its time.
-    sample: watch::Sender<Option<(Instant, u64)>>,
+    time: MembersClock,
     alarm: watch::Sender<Option<Alarm>>,
 }
 
@@ -43,38 +33,27 @@ pub(super) struct Alarm {
 
 impl Clock {
     pub(super) fn new() -> Self {
-        Self { sample: watch::Sender::new(None), alarm: watch::Sender::new(None) }
+        Self { time: MembersClock::default(), alarm: watch::Sender::new(None) }
     }
 
     /// Waits until [`Self::now_ms`] can tell the time.
     pub(super) async fn ready(&self) {
-        drop(self.sample.subscribe().wait_for(Option::is_some).await);
+        self.time.ready().await;
     }
 
     /// 0 before the first sample.
     pub(super) fn now_ms(&self) -> u64 {
-        self.sample.borrow().map_or(0, |(at, ms)| ms.saturating_add(millis(at.elapsed())))
+        self.time.now_ms()
     }
 
     pub(super) fn set_alarm(&self, alarm: Option<Alarm>) {
         self.alarm.send_if_modified(|old| std::mem::replace(old, alarm) != alarm);
     }
 
-    /// Keeps the last sample while no leader answers, or the members' clocks disagree.
-    async fn keep_sampling(&self, log: &Client) -> Infallible {
-        loop {
-            if let Some(ms) = log.manage(Change::List).await.ok().and_then(|it| it.clock_ms) {
-                self.sample.send_replace(Some((Instant::now(), ms)));
-            }
-            let has_sample = self.sample.borrow().is_some();
-            sleep(if has_sample { SAMPLE_INTERVAL } else { FIRST_INTERVAL }).await;
-        }
-    }
-
     /// Waits until the time is `at_ms`. A later sample may move that moment.
     async fn reach(&self, at_ms: u64) {
         while let left @ 1.. = at_ms.saturating_sub(self.now_ms()) {
-            sleep(SAMPLE_INTERVAL.min(Duration::from_millis(left))).await;
+            sleep(MembersClock::SAMPLE_INTERVAL.min(Duration::from_millis(left))).await;
         }
     }
 
@@ -114,7 +93,7 @@ pub(super) async fn run<O>(shared: &Shared<O>) -> Infallible {
     };
     tokio::select! {
         biased;
-        never = clock.keep_sampling(&shared.log) => never,
+        never = clock.time.keep_sampling(&shared.log) => never,
         never = clock.keep_waking(shared) => never,
     }
 }

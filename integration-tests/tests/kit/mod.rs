@@ -9,6 +9,7 @@ pub(crate) mod admin_description;
 pub(crate) mod admin_metrics;
 pub(crate) mod archives;
 pub(crate) mod bad_input;
+pub(crate) mod clocks;
 pub(crate) mod cluster;
 pub(crate) mod conformance;
 pub(crate) mod embedded;

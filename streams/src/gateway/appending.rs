@@ -14,7 +14,7 @@ use loglog_platform::machine;
 use slog::Logger;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::{Gateway, SYNC_INTERVAL, command, now_ms};
+use super::{Gateway, SYNC_INTERVAL, command};
 use crate::access::Permit;
 use crate::appender::ADMISSION_WAIT;
 use crate::command::{Action, Command};
@@ -60,6 +60,15 @@ impl Gateway {
         command: &Command,
         data: &[u8],
     ) -> Result<(Outcome, Offset), Failure> {
+        self.know_time_for(command).await?;
+        self.submit_timed(&self.timed(command), data).await
+    }
+
+    async fn submit_timed(
+        &self,
+        command: &Command,
+        data: &[u8],
+    ) -> Result<(Outcome, Offset), Failure> {
         let outcome = self.outcomes.expect(command.request);
         let at = self.append(command, data).await?;
         let late = "this gateway lags, so the outcome is unknown: check before you retry";
@@ -70,10 +79,11 @@ impl Gateway {
 
     /// Appends a command whose outcome is not needed.
     pub(crate) async fn append_unawaited(&self, command: &Command) -> Result<(), AppendError> {
-        self.append(command, &[]).await.map(drop)
+        self.append(&self.timed(command), &[]).await.map(drop)
     }
 
     /// Submits a client's command, which counts for the client's address until it is carried out.
+    /// The caller must [know the time](Self::know_time_for) for it.
     pub(crate) async fn submit_for(
         self: &Arc<Self>,
         permit: &Permit,
@@ -97,14 +107,13 @@ impl Gateway {
             let may_wait = || Instant::now() < until && !self.is_stopping();
             self.cleaner.admit(loose_memory, may_wait).await.map_err(Failure::unavailable)?;
         }
-        let (gateway, command) =
-            (Arc::clone(self), Command { now_ms: now_ms(), ..command.clone() });
+        let (gateway, command) = (Arc::clone(self), self.timed(command));
         // The command goes on if its client hangs up, and its pieces are freed only after it.
         let is_long = command.pieces > 0 || matches!(command.action, Action::Piece);
         let upload = is_long.then(|| self.uploads.open(command.request));
         let submitted = machine::spawn(async move {
             let _held = (credit, upload);
-            let submitted = gateway.submit(&command, &data).await;
+            let submitted = gateway.submit_timed(&command, &data).await;
             if let Some(caller) = deleter {
                 note_deletion(&gateway.logger, &command.path, &caller, &submitted);
             }
@@ -117,7 +126,7 @@ impl Gateway {
     /// work, since other readers rely on it: no client's credit, turns or hanging up delays it.
     pub(crate) async fn touch(self: &Arc<Self>, id: u64) {
         let Ok(Some(stream)) = self.store.read(|view| view.stream(id)) else { return };
-        if stream.deadline(now_ms()) > stream.expires_ms && self.touched.lock().insert(id) {
+        if stream.deadline(self.time_ms()) > stream.expires_ms && self.touched.lock().insert(id) {
             let gateway = Arc::clone(self);
             let touching = machine::spawn(async move {
                 // If it fails, the next read tries again.
@@ -131,7 +140,7 @@ impl Gateway {
     /// Has expired streams deleted, for ever.
     pub(crate) async fn expire(&self) -> Result<Infallible, GatewayError> {
         loop {
-            let has_due = match self.store.has_due(now_ms()) {
+            let has_due = match self.store.has_due(self.time_ms()) {
                 // It is mended, or shown in health.
                 Err(StoreError::Damaged(_)) => false,
                 has_due => has_due?,

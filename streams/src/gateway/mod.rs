@@ -2,12 +2,14 @@
 
 mod appending;
 mod applying;
+mod time;
 
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::Duration;
 
+use loglog_client::follower::MembersClock;
 use loglog_client::{Client, Offset, Trouble};
 use loglog_gateway::cleaner::{Cleaner, STREAMS};
 use loglog_gateway::shell::setting::ARCHIVE;
@@ -16,6 +18,7 @@ pub(crate) use loglog_platform::clock::unix_ms as now_ms;
 use parking_lot::Mutex;
 use slog::{Logger, warn};
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use crate::appender::Appender;
 use crate::chunks::is_sound;
@@ -41,6 +44,8 @@ pub(crate) struct Gateway {
     /// Whether its callers need not say who they are.
     pub(crate) admits_all: bool,
     appender: Appender,
+    clock: MembersClock,
+    began: Instant,
     pub(crate) store: Arc<Store>,
     pub(crate) cleaner: Cleaner,
     pub(crate) fetcher: Fetcher,
@@ -63,12 +68,11 @@ pub(crate) struct Gateway {
     pub(crate) v1: v1::Extras,
 }
 
-/// A new request for the stream at `path`.
+/// A new request for the stream at `path`. It gets its time when it is appended.
 pub(crate) fn command(path: &str, action: Action) -> Command {
-    let now_ms = now_ms();
     Command {
-        request: (now_ms, rand::random()),
-        now_ms,
+        request: (0, rand::random()),
+        now_ms: 0,
         path: path.to_owned(),
         pieces: 0,
         action,
@@ -97,6 +101,8 @@ impl Gateway {
                 options.cleaner_unit,
             ),
             appender: Appender::new(log.clone(), Arc::clone(&progress.own)),
+            clock: MembersClock::default(),
+            began: Instant::now(),
             progress,
             log: service,
             logger,
@@ -131,7 +137,7 @@ impl Gateway {
     pub(crate) fn troubles(&self) -> Vec<Trouble> {
         let outdated = self.outdated.lock().troubles.clone();
         let own = self.loss().into_iter().chain(self.v1.troubles()).chain(outdated);
-        own.chain(self.cleaner.troubles()).collect()
+        own.chain(self.time_trouble()).chain(self.cleaner.troubles()).collect()
     }
 
     /// The id of a stream that needs bytes before the log's start.

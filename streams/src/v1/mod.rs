@@ -14,11 +14,12 @@ pub(crate) mod switch;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
 use loglog_client::{Entry, Trouble};
+use loglog_platform::clock::unix_ms;
 use parking_lot::Mutex;
 
 use self::old_gateways::{OldGateways, Plain};
 use crate::command::Command;
-use crate::gateway::{Gateway, now_ms};
+use crate::gateway::Gateway;
 
 /// What a gateway holds in memory for all this.
 pub(crate) struct Extras {
@@ -49,13 +50,13 @@ impl Extras {
 
     /// Whether a gateway has written lately that would skip a command with a condition.
     pub(crate) fn forbids_conditions(&self) -> bool {
-        self.old_gateways.lock().forbids_conditions(now_ms())
+        self.old_gateways.lock().forbids_conditions(unix_ms())
     }
 
     pub(crate) fn troubles(&self) -> impl Iterator<Item = Trouble> + use<> {
         let [cursor, switch] =
             [&self.cursor_trouble, &self.switch_trouble].map(|it| it.lock().clone());
-        let old = self.old_gateways.lock().warning(now_ms());
+        let old = self.old_gateways.lock().warning(unix_ms());
         let all = [
             cursor.map(|why| Trouble::warning("cursor_refused", "streams", why, "")),
             switch.map(|why| Trouble::warning("switch_blocked", "streams", why, "")),
@@ -67,7 +68,7 @@ impl Extras {
     /// To be called for each entry that is no command.
     pub(crate) fn note_other_entry(&self, entry: &Entry) {
         if switch::switch_of(entry).is_some() {
-            self.old_gateways.lock().note_switch(now_ms());
+            self.old_gateways.lock().note_switch(unix_ms());
         }
     }
 }
@@ -81,7 +82,7 @@ pub(crate) fn note_command(gateway: &Gateway, entry: &Entry, command: &Command) 
         && let Some(is_applied) = gateway.store.switched(|it| Some(it.head.takes_unmarked))
     {
         let plain = Plain { at: entry.offset, sent_ms: command.now_ms, is_applied };
-        let warning = gateway.v1.old_gateways.lock().note(plain, now_ms());
+        let warning = gateway.v1.old_gateways.lock().note(plain, unix_ms());
         warning.iter().for_each(|it| gateway.tell(it));
     }
 }

@@ -2,6 +2,7 @@
 
 mod access;
 mod bodies;
+mod clocks;
 mod conditions;
 mod crowds;
 mod last;
