@@ -19,7 +19,7 @@ use crate::gateway::Gateway;
 use crate::notices::teller;
 use crate::options::Options;
 use crate::store::{Draft, Store};
-use crate::{subjects, tier, trash, upkeep, uploads, v1};
+use crate::{tier, trash, upgrade, upkeep, uploads, v1};
 
 const KEPT: &str = "streams-before-switch.redb";
 
@@ -188,7 +188,7 @@ impl Runner<'_> {
             v1::switch::run(&cleaning).await;
             tokio::select! {
                 never = cleaner::run(Arc::clone(&cleaning), teller(&cleaning.logger)) => match never {},
-                never = Box::pin(subjects::run(&cleaning)) => match never {},
+                never = Box::pin(upgrade::run(&cleaning)) => match never {},
                 never = Box::pin(tier::run(&cleaning)) => match never {},
                 never = Box::pin(trash::make_room(&cleaning)) => match never {},
             }

@@ -35,11 +35,11 @@ use crate::fetch::ForkBase;
 use crate::pages::{DATA, View};
 use crate::producers::{PRODUCERS, ProducerRows};
 use crate::rules::{Found, Outcome};
-use crate::subjects::{self, SwitchStep};
 use crate::tables::{
     Layout, SEQUENCES, TABLES, VERSION_ROW, VERSION_SWITCHED, VERSION_WITH_DATA,
     VERSION_WITH_SUBJECTS, has_data,
 };
+use crate::upgrade::{self, SwitchStep};
 use crate::v1;
 
 /// The same for every version, so that an earlier release finds the store and refuses it.
@@ -439,7 +439,7 @@ impl Store {
                 if let Some(step) = SwitchStep::of(&command).filter(|_| entry.is_service()) {
                     if let (SwitchStep::Switch, Some(it)) = (step, &mut *self.switched.lock()) {
                         it.head.has_subjects = true;
-                        machine.delete_all(subjects::PATH, &mut it.sequences)?;
+                        machine.delete_all(upgrade::PATH, &mut it.sequences)?;
                     }
                     continue;
                 }

@@ -14,7 +14,7 @@ use crate::command::{Action, Command, Create, Fork};
 use crate::error::{GatewayError, StoreError};
 use crate::fetch::{FetchError, ForkBase};
 use crate::store::Store;
-use crate::subjects::SwitchStep;
+use crate::upgrade::SwitchStep;
 use crate::v1;
 
 impl Gateway {

@@ -29,8 +29,8 @@ use crate::options::Options;
 use crate::reply::Failure;
 use crate::rules::Outcome;
 use crate::store::Store;
-use crate::subjects::Outdated;
 use crate::tier::Tier;
+use crate::upgrade::Outdated;
 use crate::uploads::Uploads;
 use crate::v1;
 

@@ -15,7 +15,7 @@ use super::set_trouble;
 use crate::error::StoreError;
 use crate::gateway::Gateway;
 use crate::store::Store;
-use crate::{checkpoint, subjects};
+use crate::{checkpoint, upgrade};
 
 /// Its body is one byte: whether commands without the mark still count.
 const KIND: u8 = 2;
@@ -51,7 +51,7 @@ pub(crate) async fn run(gateway: &Arc<Gateway>) {
         set_trouble(gateway, &gateway.v1.switch_trouble, trouble);
         if gateway.store.is_switched() && !gateway.store.has_subjects() {
             // So the first write to a new log has version 4. If this fails, it is tried again.
-            let _ = Box::pin(subjects::switch_if_due(gateway)).await;
+            let _ = Box::pin(upgrade::switch_if_due(gateway)).await;
         }
         gateway.is_settled.send_replace(true);
         if gateway.store.is_switched() {
