@@ -162,6 +162,7 @@ impl Ticket {
             Answer::Holds(mut holds) => {
                 let overdue = route.state.view.overdue();
                 (holds.retention_start, holds.overdue_users_end) = (overdue.end, overdue.users_end);
+                holds.has_retention = overdue.has_limit;
                 ResponseBody::Holds(holds)
             }
             Answer::Refused(refusal) => ResponseBody::Refused(refusal),

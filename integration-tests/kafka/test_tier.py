@@ -210,8 +210,9 @@ class Tier(Archived):
         self.assertIn("topic 'clicks' needs the offsets", done.stderr)
 
     def test_status_tells_of_a_missing_tier_and_of_a_backup_without_its_beginning(self):
-        self.begin("segment.bytes_max=256 KiB")
-        self.user.create("clicks", **TIERED)
+        tier = 'kafka.topic_defaults=["remote.storage.enable=true"]'
+        self.begin("segment.bytes_max=256 KiB", tier)
+        self.user.create("clicks", retention_ms=-1)
         await_status(self.cluster, "remote.storage.enable=true, but all", "archive.serve")
         self.user.configure("clicks", "remote.storage.enable", "false")
         await_well(self.cluster)

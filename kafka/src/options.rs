@@ -130,22 +130,23 @@ impl Default for Options {
     }
 }
 
-/// What a topic gets that this gateway creates. They become its own settings, so a later change of
-/// the defaults deletes nothing.
+/// What a topic gets that this gateway creates.
 pub(crate) struct NewTopics {
     pub(crate) partitions: i32,
-    pub(crate) settings: Settings,
+    /// This gateway's defaults, which it announces. Topics inherit
+    /// [`Brokers::topic_defaults`](crate::state::brokers::Brokers::topic_defaults).
+    pub(crate) defaults: Settings,
     /// Whether a client creates one by asking for its name.
     pub(crate) on_first_use: bool,
 }
 
 impl NewTopics {
     pub(crate) fn of(options: &Options) -> Result<Self, GatewayError> {
-        let mut settings = Settings::of_new_topic();
+        let mut defaults = Settings::default();
         for default in &options.topic_default {
             let wrong = |why| GatewayError::Options(format!("{TOPIC_DEFAULTS}: {why}"));
-            settings.assign(default).map_err(wrong)?;
+            defaults.assign(default, &Settings::default()).map_err(wrong)?;
         }
-        Ok(Self { partitions: options.partitions, settings, on_first_use: !options.no_auto_create })
+        Ok(Self { partitions: options.partitions, defaults, on_first_use: !options.no_auto_create })
     }
 }

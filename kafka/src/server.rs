@@ -240,7 +240,8 @@ async fn drain(service: &Service, gateway: &Arc<Gateway>) {
     }
 }
 
-/// The addresses of further listeners are not stored, and come with each gateway's next `Alive`.
+/// The addresses of further listeners and the defaults for topics are not stored, and come with
+/// each gateway's next `Alive`.
 async fn hear_all(gateway: &Gateway) {
     let began = Instant::now();
     while !gateway.replica().state.brokers.all_know(1) && began.elapsed() < GONE_AFTER {
@@ -315,7 +316,8 @@ impl Runner {
         let end_connections = || self.service.gateway.send_modify(|_| {});
         let mut announcer = Announcer::new(&gateway, &end_connections)
             .with_further(&self.advertised[1..])
-            .with_node(self.options.has_node);
+            .with_node(self.options.has_node)
+            .with_topic_defaults(&self.service.new_topics.defaults);
         let unproven = loop {
             let why = match gateway.progress.catch_up().await {
                 Ok(()) => {
@@ -358,7 +360,7 @@ impl Runner {
             if let Some(unproven) = unproven {
                 unproven.settle(&gateway).await;
             }
-            if self.advertised.len() > 1 {
+            if self.advertised.len() > 1 || !self.options.topic_default.is_empty() {
                 hear_all(&gateway).await;
             }
             self.service.gateway.send_replace(Some(own()));

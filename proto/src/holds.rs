@@ -57,6 +57,8 @@ pub struct Holds {
     pub free_bytes: u64,
     /// The same for the voter with the least space.
     pub least_free_bytes: u64,
+    /// Whether the nodes' retention limits the log's size or age.
+    pub has_retention: bool,
     /// Where the nodes' retention would have the log begin if there were no holds.
     pub retention_start: Offset,
     /// Where the last user's entry ends that lies before `retention_start`.

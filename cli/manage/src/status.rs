@@ -16,8 +16,12 @@ use loglog_client::{Client, PartStatus, Trouble};
 use loglog_proto::response::{ActorStatus, MemberAddress, Severity, Status};
 use tokio::time::timeout;
 
+use crate::data::topics;
+
 /// Without a leader, the status of the nodes matters more, and must not wait.
 const PARTS_WAIT: Duration = Duration::from_secs(1);
+/// A gateway that lags must not hold up the status either.
+const NAMES_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -68,7 +72,8 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
         tell!("loglog: {mixed}");
     }
     if is_cluster {
-        let troubles = troubles(&members, &answers, outsider.as_ref());
+        let mut troubles = troubles(&members, &answers, outsider.as_ref());
+        troubles.extend(unlimited_topics(answers.iter().flatten(), at).await);
         if args.check {
             return check(mixed, troubles, answers.iter().flatten().map(|it| &it.status));
         }
@@ -84,13 +89,15 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
         return output.flush();
     }
     let said = Said::of(&client).await.map_err(|error| stop(&error))?;
+    let mut troubles = sentences(troubles_of(&said));
+    troubles.extend(unlimited_topics([&said].into_iter(), at).await);
     if args.check {
-        return check(mixed, sentences(troubles_of(&said)), [&said.status].into_iter());
+        return check(mixed, troubles, [&said.status].into_iter());
     }
     if args.json {
         output.json(&Shown::of(&said, &parts(&client).await))?;
     } else {
-        output.bytes(for_people(&said.status, &sentences(troubles_of(&said))).as_bytes())?;
+        output.bytes(for_people(&said.status, &troubles).as_bytes())?;
         output.bytes(table_of(parts(&client).await).as_bytes())?;
     }
     output.flush()
@@ -115,6 +122,12 @@ impl<'a> Shown<'a> {
 /// The gateways and archivers. None if no leader tells.
 async fn parts(client: &Client) -> Vec<PartStatus> {
     timeout(PARTS_WAIT, client.parts()).await.ok().and_then(Result::ok).unwrap_or_default()
+}
+
+/// The names that belong to the warning of topics without a limit, if a gateway tells them in time.
+async fn unlimited_topics(said: impl Iterator<Item = &Said>, at: &Endpoints) -> Option<String> {
+    topics::unlimited_warning(said)?;
+    timeout(NAMES_WAIT, topics::unlimited_names(at)).await.ok()?
 }
 
 fn table_of(parts: Vec<PartStatus>) -> String {

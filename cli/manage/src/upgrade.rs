@@ -3,11 +3,12 @@
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::Outcome;
 use loglog_cli_common::output::{Output, after_change};
-use loglog_cli_common::statuses::every;
+use loglog_cli_common::statuses;
 use loglog_cli_common::table::table;
 use loglog_client::Change;
 use loglog_proto::response::{MemberAddress, Status};
 
+use crate::data::topics;
 use crate::members::{How, ask, show, tell};
 
 #[derive(clap::Args)]
@@ -18,11 +19,20 @@ pub struct Args {
 
 pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
+    let members = client.welcome().await.map_err(|error| stop(&error))?.members;
+    let addresses: Vec<_> = members.iter().map(|it| it.address.clone()).collect();
+    let answers = statuses::ask(&addresses).await;
     if !args.how.json {
-        let members = client.welcome().await.map_err(|error| stop(&error))?.members;
+        let statuses = answers.iter().map(|it| Some(it.as_ref().ok()?.status.clone()));
         let mut output = Output::new();
-        output.bytes(nodes(&members, &every(&members).await).as_bytes())?;
+        output.bytes(nodes(&members, &Vec::from_iter(statuses)).as_bytes())?;
         output.flush()?;
+    }
+    if let Some(warning) = topics::unlimited_warning(answers.iter().flatten()) {
+        loglog_cli_common::tell!("loglog: {warning}");
+        if let Some(names) = topics::unlimited_names(at).await {
+            loglog_cli_common::tell!("loglog: {names}");
+        }
     }
     let managed = ask(&client, Change::Upgrade, args.how.dry_run).await?;
     tell(&managed, &args.how);

@@ -120,6 +120,8 @@ pub struct Overdue {
     pub end: Offset,
     /// Where the last user's entry in it ends.
     pub users_end: Offset,
+    /// Whether retention has a limit at all.
+    pub has_limit: bool,
 }
 
 /// What the leader has to do.
@@ -216,11 +218,12 @@ impl Retention {
             held.map(|(_, name, _)| name).into_iter().chain(cursors.map(|(_, name)| name));
         let holding = holding.cloned().collect();
         let before = held.map_or(due, |(at, ..)| at);
+        let has_limit = self.keep.bytes_max.is_some() || self.keep.age_max.is_some();
         let overdue = match log.trim(before) {
             (AdminRequest::Trim { passed, .. }, end) => {
-                Overdue { end, users_end: passed.start.min(end) }
+                Overdue { end, users_end: passed.start.min(end), has_limit }
             }
-            (_, end) => Overdue { end, users_end: end },
+            (_, end) => Overdue { end, users_end: end, has_limit },
         };
         let (order, to) = log.trim_within(before, lowest_hold);
         let hold = held.map(|(_, name, left)| Hold {

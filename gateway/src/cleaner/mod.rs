@@ -178,6 +178,8 @@ pub struct Report {
     /// Of this service in the log, and what no service needs there.
     pub live_bytes: u64,
     pub dead_bytes: u64,
+    /// Whether the nodes' retention limits the log's size or age.
+    pub has_retention: bool,
     /// While the nodes' retention waits for a hold: where it would have the log begin.
     pub overdue_before: Option<Offset>,
     /// A sequence that needs bytes before the log's start. Without an archive they are lost.

@@ -420,6 +420,7 @@ impl<S: Tenant> Worker<S> {
             checkpoint_at: self.checkpoint.map_or(Offset::ZERO, |(it, _)| it.at),
             live_bytes: plan.live,
             dead_bytes: plan.dead,
+            has_retention: holds.has_retention,
             overdue_before: Some(holds.retention_start).filter(|at| *at > holds.start),
             lost: survey.oldest.filter(|(oldest, _)| *oldest < holds.start).map(|(_, id)| id),
             is_inheriting: survey.has_inherited

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::{Asked, Found, no_topic};
 use crate::state::command::Command;
-use crate::state::settings::Settings;
+use crate::state::settings::{Settings, conflicts};
 use crate::state::topics::{Topic, check_not_internal};
 use crate::store::replica::Replica;
 use crate::store::reports;
@@ -48,7 +48,8 @@ pub(super) fn describe_named(asked: &Asked<'_>, name: &str) -> Found {
 
 /// Applies the parameters `set`. Without a value, one brings the default back.
 fn edit(asked: &Asked<'_>, mut settings: Settings) -> Result<Settings, Refused> {
-    asked.question.all("set").try_for_each(|it| settings.assign(it))?;
+    let defaults = asked.gateway.topic_defaults();
+    asked.question.all("set").try_for_each(|it| settings.assign(it, &defaults))?;
     Ok(settings)
 }
 
@@ -57,8 +58,9 @@ pub(super) async fn create(asked: &Asked<'_>) -> Found {
     asked.question.caller.may_use(Right::Append, Kind::Topic, &name)?;
     check_not_internal(&name)?;
     let partitions = asked.question.optional("partitions")?.unwrap_or(defaults.partitions);
-    let mut settings = edit(asked, defaults.settings.clone())?;
-    settings.fit_default_lag(&defaults.settings);
+    let inherited = Settings::inheriting(&asked.gateway.topic_defaults());
+    let settings = edit(asked, inherited.clone())?;
+    conflicts::check_new(&settings, &inherited, asked.gateway.log.has_archive())?;
     asked.gateway.submit(Command::CreateTopic { name, partitions, settings }).await?;
     describe(asked)
 }
@@ -82,6 +84,7 @@ pub(super) async fn set(asked: &Asked<'_>) -> Found {
         settings
             .rights_to_replace(&topic.settings)
             .try_for_each(|right| caller.may_use(right, Kind::Topic, &name))?;
+        conflicts::check_change(&settings, &topic.settings, asked.gateway.log.has_archive())?;
         changes.push(Command::SetConfig { name, configured_at: topic.configured_at, settings });
     }
     if !asked.is_dry_run()? {

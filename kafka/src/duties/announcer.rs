@@ -14,6 +14,7 @@ use crate::gateway::presence::{ALIVE_INTERVAL, GONE_AFTER};
 use crate::state::Outcome;
 use crate::state::address::Address;
 use crate::state::command::{Command, Tenure, VERSION_NEWEST};
+use crate::state::settings::Settings;
 
 /// A gateway that has taken over a living id watches for another user of it during so many of its
 /// own `Alive`.
@@ -33,6 +34,8 @@ pub(crate) struct Announcer<'a> {
     further: &'a [Address],
     /// Whether it shares a process with the node that has its id.
     has_node: bool,
+    /// Its defaults for topics, in MessagePack.
+    topic_defaults: Bytes,
     /// When each gateway was last seen to live.
     seen: BTreeMap<i32, Instant>,
     /// The offset of its last `Alive`, unless an append has failed since.
@@ -55,6 +58,7 @@ impl<'a> Announcer<'a> {
             end_connections,
             further: &[],
             has_node: false,
+            topic_defaults: Bytes::new(),
             seen: BTreeMap::new(),
             alive_at: None,
             trial: None,
@@ -69,6 +73,12 @@ impl<'a> Announcer<'a> {
     /// Also announces whether it shares a process with the node that has its id.
     pub(crate) fn with_node(self, has_node: bool) -> Self {
         Self { has_node, ..self }
+    }
+
+    /// Also announces its defaults for topics.
+    pub(crate) fn with_topic_defaults(self, defaults: &Settings) -> Self {
+        let encoded = rmp_serde::to_vec(defaults).expect("a vector takes all");
+        Self { topic_defaults: encoded.into(), ..self }
     }
 
     /// What follows an `Alive`.
@@ -127,7 +137,7 @@ impl<'a> Announcer<'a> {
         loop {
             let alive =
                 Command::Alive { id, address: presence.address.clone(), time: presence.time() };
-            let (before, data) = (self.alive_at.take(), [self.data()]);
+            let (before, data) = (self.alive_at.take(), [self.data(), self.topic_defaults.clone()]);
             if let Ok(outcome) = gateway.submit_apart(alive, &data).await? {
                 self.alive_at = Some(outcome.at);
                 self.check_twin(before, outcome.alive_before)?;

@@ -150,11 +150,7 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Search
         let lost = lost.unwrap_or_default();
         searched.retain(|id, _| state.sequences.get(*id).is_some());
         for (name, topic) in state.topics.all() {
-            // The nodes' retention stands for the broker's default.
-            let default = report
-                .overdue_before
-                .filter(|_| topic.settings.sets_no_retention() && !has_archive);
-            let at = aged_before(state, topic).max(default.map_or(0, |it| it.get()));
+            let at = aged_before(state, topic);
             let count = cuts.len();
             for id in topic.partition_ids() {
                 let Some(sequence) =

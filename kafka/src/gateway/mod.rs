@@ -35,6 +35,7 @@ use crate::gateway::rounds::Round;
 use crate::gateway::timers::Timers;
 use crate::options::Options;
 use crate::state::records::is_sound;
+use crate::state::settings::Settings;
 use crate::store::Store;
 use crate::store::replica::Replica;
 
@@ -135,6 +136,11 @@ impl Gateway {
 
     pub(crate) fn replica(&self) -> MutexGuard<'_, Replica> {
         self.replica.lock()
+    }
+
+    /// The operator's defaults that topics inherit now.
+    pub(crate) fn topic_defaults(&self) -> Settings {
+        self.replica().state.brokers.topic_defaults()
     }
 
     /// Whether clients' data is refused for lack of space.

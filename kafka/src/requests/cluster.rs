@@ -19,6 +19,7 @@ use crate::gateway::Gateway;
 use crate::gateway::directory::Directory;
 use crate::requests::session::Session;
 use crate::state::command::Command;
+use crate::state::settings::Settings;
 use crate::state::topics::{Topic, check_name, check_not_internal};
 
 /// After this time without the log, the gateway tells what it knows.
@@ -74,7 +75,9 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
     let answer = |(asked, verdict): (MetadataRequestTopic, Verdict)| {
         let (name, unknown) = match name_of(&asked) {
             Some(name) => (Some(name.as_str()), Code::UnknownTopicOrPartition),
-            None => (id_of(asked.topic_id).and_then(|it| all.name_of(it)), Code::UnknownTopicId),
+            None => {
+                (id_of(asked.topic_id).and_then(|it| all.name_of(it)), Code::UnknownTopicId)
+            }
         };
         match name.and_then(|name| all.all().get_key_value(name)).filter(is_seen) {
             Some(found) => describe(found),
@@ -130,8 +133,8 @@ async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
         "there is no topic '{name}', and '{}' needs `append` to create it",
         call.name
     );
-    let command =
-        Command::CreateTopic { name: name.to_owned(), partitions, settings: new.settings.clone() };
+    let settings = Settings::inheriting(&gateway.topic_defaults());
+    let command = Command::CreateTopic { name: name.to_owned(), partitions, settings };
     timeout_at(until, call.session.submit(command))
         .await
         .map_err(|_| Code::LeaderNotAvailable)?

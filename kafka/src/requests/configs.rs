@@ -14,7 +14,7 @@ use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::{SESSION_MS, TRANSACTION_MS_MAX};
 use crate::state::command::Command;
 use crate::state::groups::check_name;
-use crate::state::settings::Settings;
+use crate::state::settings::{Settings, Source, conflicts};
 use crate::state::timing::Timing;
 
 // Kinds of resources.
@@ -23,6 +23,7 @@ const BROKER: i8 = 4;
 const GROUP: i8 = 32;
 // Where a value comes from.
 const SET_FOR_TOPIC: i8 = 1;
+const SET_FOR_BROKER: i8 = 4;
 const DEFAULT: i8 = 5;
 const SET_FOR_GROUP: i8 = 8;
 // What IncrementalAlterConfigs does to a setting.
@@ -31,8 +32,12 @@ const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
-pub(super) const fn source(is_set: bool) -> i8 {
-    if is_set { SET_FOR_TOPIC } else { DEFAULT }
+pub(super) const fn source_code(source: Source) -> i8 {
+    match source {
+        Source::Own => SET_FOR_TOPIC,
+        Source::Inherited => SET_FOR_BROKER,
+        Source::BuiltIn => DEFAULT,
+    }
 }
 
 pub(super) async fn describe(
@@ -58,15 +63,12 @@ fn describe_one(
     call: &Call<'_>,
     resource: &DescribeConfigsResource,
 ) -> Verdict<Vec<DescribeConfigsResourceResult>> {
-    let describe = |(name, value, is_set): (&'static str, &str, bool)| {
+    let describe = |name: &'static str, value: &str, source: i8| {
         message!(DescribeConfigsResourceResult {
             name: name.into(),
             value: Some(text(value)),
             read_only: resource.resource_type == BROKER,
-            config_source: match resource.resource_type {
-                GROUP if is_set => SET_FOR_GROUP,
-                _ => source(is_set),
-            },
+            config_source: source,
             documentation: None,
         })
     };
@@ -74,17 +76,24 @@ fn describe_one(
     let mut all: Vec<_> = match resource.resource_type {
         TOPIC => {
             call.may_see_topic(name)?;
-            state.topics.get(name)?.settings.all().map(describe).collect()
+            let all = state.topics.get(name)?.settings.all();
+            all.map(|(name, value, source)| describe(name, value, source_code(source))).collect()
         }
         GROUP => {
             call.may(Right::Describe, Kind::Group, name)?;
             let all = state.groups.timing(name).all();
-            all.iter().map(|(name, value, is_set)| describe((name, value, *is_set))).collect()
+            let source = |is_set| if is_set { SET_FOR_GROUP } else { DEFAULT };
+            all.iter().map(|(name, value, is_set)| describe(name, value, source(*is_set))).collect()
         }
         BROKER
             if name.is_empty() || state.brokers.all().keys().any(|id| id.to_string() == name) =>
         {
-            of_gateway(call).iter().map(|(name, value)| describe((name, value, false))).collect()
+            let defaults = state.brokers.topic_defaults();
+            let of_topics = defaults.at_broker().map(|(name, value, is_set)| {
+                describe(name, value, if is_set { SET_FOR_BROKER } else { DEFAULT })
+            });
+            let own = of_gateway(call, &defaults).map(|(name, it)| describe(name, &it, DEFAULT));
+            own.into_iter().chain(of_topics).collect()
         }
         _ => {
             return Err(Refusal::new(
@@ -124,18 +133,16 @@ pub(super) async fn list(
 }
 
 /// What tools ask a broker before they create topics or begin transactions.
-fn of_gateway(call: &Call<'_>) -> [(&'static str, String); 10] {
+fn of_gateway(call: &Call<'_>, defaults: &Settings) -> [(&'static str, String); 8] {
     let new_topics = &call.session.service.new_topics;
     let delay = call.session.gateway.timers.group_delay;
     [
         ("auto.create.topics.enable", new_topics.on_first_use.to_string()),
-        ("default.replication.factor", new_topics.settings.replicas().to_string()),
+        ("default.replication.factor", defaults.replicas().to_string()),
         ("delete.topic.enable", true.to_string()),
         ("group.initial.rebalance.delay.ms", delay.as_millis().to_string()),
         ("group.max.session.timeout.ms", SESSION_MS.end().to_string()),
         ("group.min.session.timeout.ms", SESSION_MS.start().to_string()),
-        ("log.cleanup.policy", "delete".to_owned()),
-        ("message.max.bytes", new_topics.settings.batch_bytes_max().to_string()),
         ("num.partitions", new_topics.partitions.to_string()),
         ("transaction.max.timeout.ms", TRANSACTION_MS_MAX.to_string()),
     ]
@@ -144,9 +151,10 @@ fn of_gateway(call: &Call<'_>) -> [(&'static str, String); 10] {
 pub(super) async fn replace(call: &Call<'_>, request: AlterConfigsRequest) -> AlterConfigsResponse {
     let mut responses = Vec::new();
     for resource in request.resources {
-        let replace = |settings: &mut Settings| {
-            settings.reset();
-            resource.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))
+        let replace = |settings: &mut Settings, defaults: &Settings| {
+            settings.reset(defaults);
+            let mut configs = resource.configs.iter();
+            configs.try_for_each(|it| settings.change(&it.name, it.value.as_deref(), defaults))
         };
         let replace_timing = |timing: &mut Timing| {
             *timing = Timing::default();
@@ -173,11 +181,11 @@ pub(super) async fn edit(
 ) -> IncrementalAlterConfigsResponse {
     let mut responses = Vec::new();
     for resource in request.resources {
-        let edit = |settings: &mut Settings| {
+        let edit = |settings: &mut Settings, defaults: &Settings| {
             resource.configs.iter().try_for_each(|it| {
                 match (it.config_operation, it.value.as_deref()) {
-                    (SET, value @ Some(_)) => settings.set(&it.name, value),
-                    (DELETE, _) => settings.set(&it.name, None),
+                    (SET, Some(value)) => settings.set(&it.name, value),
+                    (DELETE, _) => settings.change(&it.name, None, defaults),
                     (how @ (APPEND | SUBTRACT), Some(items)) => {
                         settings.edit_list(&it.name, items, how == APPEND)
                     }
@@ -230,12 +238,13 @@ async fn change_timing(
     Ok(())
 }
 
+/// `edit` also gets the operator's defaults.
 async fn change(
     call: &Call<'_>,
     kind: i8,
     name: &str,
     only_validates: bool,
-    edit: impl Fn(&mut Settings) -> Verdict,
+    edit: impl Fn(&mut Settings, &Settings) -> Verdict,
 ) -> Verdict {
     require!(kind == TOPIC, InvalidConfig, "only topics and groups change: a gateway has flags");
     call.may_see_topic(name)?;
@@ -244,10 +253,11 @@ async fn change(
     loop {
         let topic = gateway.replica().state.topics.get(name)?.clone();
         let mut settings = topic.settings.clone();
-        edit(&mut settings)?;
+        edit(&mut settings, &gateway.topic_defaults())?;
         settings
             .rights_to_replace(&topic.settings)
             .try_for_each(|right| call.may(right, Kind::Topic, name))?;
+        conflicts::check_change(&settings, &topic.settings, gateway.log.has_archive())?;
         if only_validates {
             let state = &gateway.replica().state;
             return state.topics.check_settings(name, &settings, state.version());

@@ -12,12 +12,13 @@ use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
 use uuid::Uuid;
 
-use super::configs::source;
+use super::configs::source_code;
 use super::topic_ids::{self, uuid};
 use super::{Call, distinct, each_of, text, why};
 use crate::error::{Code, Verdict, require};
 use crate::limits::PARTITIONS_MAX;
 use crate::state::command::Command;
+use crate::state::settings::{Settings, conflicts};
 use crate::state::topics::{Topics, check_not_internal};
 
 /// In the place of a number of partitions it means the default, and in that of an offset the end.
@@ -57,18 +58,22 @@ async fn create_one(
     };
     gateway.replica().state.topics.check_new(&name, partitions)?;
     check_not_internal(&name)?;
-    let mut settings = call.session.service.new_topics.settings.clone();
+    let defaults = gateway.topic_defaults();
+    let inherited = Settings::inheriting(&defaults);
+    let mut settings = inherited.clone();
     settings.set_replicas(match topic.assignments.first() {
         Some(first) => first.broker_ids.len().try_into().unwrap_or(i64::MAX),
         None => topic.replication_factor.into(),
     })?;
-    topic.configs.iter().try_for_each(|it| settings.set(&it.name, it.value.as_deref()))?;
-    settings.fit_default_lag(&call.session.service.new_topics.settings);
-    let configs = settings.all().map(|(name, value, is_set)| {
+    for config in &topic.configs {
+        settings.change(&config.name, config.value.as_deref(), &defaults)?;
+    }
+    conflicts::check_new(&settings, &inherited, gateway.log.has_archive())?;
+    let configs = settings.all().map(|(name, value, source)| {
         message!(CreatableTopicConfigs {
             name: name.into(),
             value: Some(text(value)),
-            config_source: source(is_set)
+            config_source: source_code(source)
         })
     });
     let mut result = message!(CreatableTopicResult {

@@ -42,6 +42,7 @@ pub(crate) async fn check(service: &Service, may_know: bool) -> Result<Health, S
     troubles.extend(shared_addresses(&replica.state.brokers));
     troubles.extend(loss(&survey, may_know));
     troubles.extend(survey.tiered.as_deref().and_then(|it| missing_tier(&gateway, it, may_know)));
+    troubles.extend(unlimited(&survey.unlimited, may_know));
     troubles.extend(service.rollouts.troubles(&replica.state.groups, may_know));
     Ok(Health {
         space: gateway.cleaner.space(),
@@ -102,6 +103,22 @@ fn missing_tier(gateway: &Gateway, topic: &str, may_know: bool) -> Option<Troubl
     let cure = "set archive.url and archive.serve on all nodes, and name the archive in the \
         --endpoints of separate gateways. Or take that setting from the topic";
     (!gateway.log.has_archive()).then(|| Trouble::warning("tier_missing", "topics", problem, cure))
+}
+
+/// An operator who has set `[keep]` expects a bounded log, which such topics would outgrow.
+fn unlimited(topics: &[String], may_know: bool) -> Option<Trouble> {
+    let what = match (topics, may_know) {
+        ([], _) => return None,
+        ([only], true) => format!("topic '{only}' has"),
+        ([_], false) => "a topic has".to_owned(),
+        ([first, more @ ..], true) => format!("topic '{first}' and {} more have", more.len()),
+        (all, false) => format!("{} topics have", all.len()),
+    };
+    let problem =
+        format!("{what} no limit and can fill the disks, since [keep] deletes no records");
+    let cure = "run `loglog topics set TOPIC retention.ms=7d`, or with retention.ms=-1 to keep all. \
+        For new topics, set kafka.topic_defaults";
+    Some(Trouble::warning("topic_unlimited", "topics", problem, cure))
 }
 
 fn loss(survey: &Survey, may_know: bool) -> Option<Trouble> {

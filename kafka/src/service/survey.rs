@@ -25,6 +25,8 @@ pub(crate) struct Survey {
     pub(crate) topics: Vec<(String, Totals)>,
     /// The first topic that asks for a tier.
     pub(crate) tiered: Option<String>,
+    /// The topics that set no retention, if the nodes limit the log and serve no archive.
+    pub(crate) unlimited: Vec<String>,
     /// Each group, and the number of its members.
     pub(crate) groups: Vec<(Arc<str>, usize)>,
     /// The [`LAG_SERIES_MAX`] worst: first those with a loss, and then the largest.
@@ -86,6 +88,8 @@ impl Survey {
 impl Draft {
     fn step(&mut self, gateway: &Gateway) {
         let archived_before = gateway.cleaner.archived_before();
+        // With an archive, the records that are beyond the nodes' retention leave the disks.
+        let outgrows_keep = gateway.cleaner.report().has_retention && !gateway.log.has_archive();
         let replica = &*gateway.replica();
         let Self { topics, groups, found } = self;
         found.slices += 1;
@@ -93,6 +97,9 @@ impl Draft {
             let totals = Totals::of(replica, topic, archived_before);
             if found.tiered.is_none() && topic.settings.is_tiered() {
                 found.tiered = Some(name.to_owned());
+            }
+            if topic.settings.sets_no_retention() && outgrows_keep {
+                found.unlimited.push(name.to_owned());
             }
             found.topics.push((name.to_owned(), totals));
             Some(totals.work)

@@ -1,5 +1,6 @@
 //! The living gateways, and which of them clients should ask for what.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
@@ -10,6 +11,7 @@ use super::table::{Stored, Table};
 use crate::error::{Verdict, require};
 use crate::state::address::Address;
 use crate::state::command::Tenure;
+use crate::state::settings::Settings;
 
 pub(crate) struct Brokers {
     living: Table<i32, Broker>,
@@ -24,6 +26,8 @@ pub(crate) struct Brokers {
     seen: BTreeMap<i32, Option<Vec<i32>>>,
     /// Whether each shares a process with the node that has its id. It is not stored either.
     has_node: BTreeMap<i32, bool>,
+    /// The defaults for topics, or `None` if its release announces none. They are not stored either.
+    topic_defaults: BTreeMap<i32, Option<Settings>>,
     /// See [`Self::roster`].
     roster: Vec<i32>,
     /// When this process last saw one go. It is not stored either.
@@ -45,6 +49,7 @@ impl Default for Brokers {
             further: BTreeMap::new(),
             seen: BTreeMap::new(),
             has_node: BTreeMap::new(),
+            topic_defaults: BTreeMap::new(),
             roster: Vec::new(),
             departed_at: None,
         }
@@ -156,6 +161,17 @@ impl Brokers {
         self.has_node.get(&id) == Some(&true)
     }
 
+    /// The defaults that topics inherit now: those that most living gateways have. If as many have
+    /// others, those win that keep records longest. So one wrong configuration deletes nothing.
+    pub(crate) fn topic_defaults(&self) -> Settings {
+        let all = || self.topic_defaults.values().flatten();
+        let rank = |defaults: &&Settings| {
+            let equal = all().filter(|it| it == defaults).count();
+            (equal, Reverse(all().filter(|it| defaults.shortens(it)).count()))
+        };
+        all().max_by_key(rank).cloned().unwrap_or_default()
+    }
+
     pub(crate) const fn departed_at(&self) -> Option<Instant> {
         self.departed_at
     }
@@ -181,7 +197,8 @@ impl Brokers {
         self.versions.insert(id, *version);
         self.further.insert(id, rmp_serde::from_read(&mut rest).unwrap_or_default());
         self.seen.insert(id, rmp_serde::from_read(&mut rest).ok());
-        self.has_node.insert(id, rmp_serde::from_slice(rest).unwrap_or_default());
+        self.has_node.insert(id, rmp_serde::from_read(&mut rest).unwrap_or_default());
+        self.topic_defaults.insert(id, rmp_serde::from_read(&mut rest).ok());
         self.update_roster();
         Ok(before)
     }
@@ -192,6 +209,7 @@ impl Brokers {
         self.versions.remove(&id);
         self.seen.remove(&id);
         self.has_node.remove(&id);
+        self.topic_defaults.remove(&id);
         self.departed_at = Some(Instant::now());
         let gone = self.living.remove(&id);
         self.update_roster();

@@ -8,7 +8,7 @@ use loglog_ingress::permissions::Permissions;
 use serde::Serialize;
 
 use crate::state::group::Group;
-use crate::state::settings::REPLICAS;
+use crate::state::settings::{REPLICAS, Source};
 use crate::state::topics::{PartitionId, Topic};
 use crate::store::lag::{Backlog, Readings};
 use crate::store::replica::Replica;
@@ -49,8 +49,12 @@ pub(crate) struct TopicReport {
     pub(crate) kept: bool,
     /// The oldest offset of the log that it needs.
     pub(crate) oldest_log_offset: Option<u64>,
-    /// What was set for it.
+    /// What it has set or inherited.
     pub(crate) settings: BTreeMap<String, String>,
+    /// The names of the settings that it has inherited from the operator's defaults.
+    pub(crate) inherited: Vec<&'static str>,
+    /// Whether it has no retention, and is neither compacted nor endless.
+    pub(crate) is_unlimited: bool,
 }
 
 /// A consumer group.
@@ -130,7 +134,8 @@ pub(crate) fn topic(
     topic: &Topic,
     archived_before: u64,
 ) -> TopicReport {
-    let set = topic.settings.all().filter(|(.., is_set)| *is_set);
+    let set = topic.settings.all().filter(|(.., source)| *source != Source::BuiltIn);
+    let inherited = topic.settings.all().filter(|(.., source)| *source == Source::Inherited);
     let replicas = Some(topic.settings.replicas()).filter(|it| *it > 1);
     let replicas = replicas.map(|it| (REPLICAS.to_owned(), it.to_string()));
     let sequences = || topic.partition_ids().filter_map(|id| replica.state.sequences.get(id));
@@ -145,6 +150,8 @@ pub(crate) fn topic(
         name: name.to_owned(),
         partitions: topic.partitions,
         kept: topic.settings.is_kept(),
+        inherited: inherited.map(|(name, ..)| name).collect(),
+        is_unlimited: topic.settings.sets_no_retention(),
         settings: set
             .map(|(name, value, _)| (name.to_owned(), value.to_owned()))
             .chain(replicas)

@@ -13,7 +13,7 @@ pub(crate) fn address() -> Address {
 pub(crate) fn settings(words: &str) -> Settings {
     let mut settings = Settings::default();
     for (name, value) in words.split_whitespace().map(|it| it.split_once('=').unwrap()) {
-        settings.set(name, Some(value)).unwrap();
+        settings.set(name, value).unwrap();
     }
     settings
 }

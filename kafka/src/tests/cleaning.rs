@@ -397,8 +397,8 @@ async fn a_pass_gets_past_loose_rows_that_lose_nothing() {
 async fn short_space_or_many_new_bytes_end_the_rest_before_a_pass() {
     let log = MemoryLog::new();
     let rig = Rig::start(log.client()).await.unwrap();
-    let mut settings = Settings::of_new_topic();
-    settings.assign("cleanup.policy=compact").unwrap();
+    let mut settings = Settings::inheriting(&Settings::default());
+    settings.set("cleanup.policy", "compact").unwrap();
     rig.submit(Command::CreateTopic { name: "t".into(), partitions: 1, settings }).await;
     for _ in 0..10 {
         rig.produce("t", batch(sized(1, 3000))).await;
@@ -413,9 +413,10 @@ async fn short_space_or_many_new_bytes_end_the_rest_before_a_pass() {
 
 #[test]
 fn only_new_topics_lose_the_hour_of_lag_and_no_default_exceeds_the_maximum() {
+    let none = Settings::default();
     let lag = |mut settings: Settings, words: &str| {
-        settings.reset();
-        words.split_whitespace().for_each(|it| settings.assign(it).unwrap());
+        settings.reset(&none);
+        words.split_whitespace().for_each(|it| settings.assign(it, &none).unwrap());
         assert_eq!(settings.to_string(), words);
         settings.min_compaction_lag_ms()
     };
@@ -426,15 +427,9 @@ fn only_new_topics_lose_the_hour_of_lag_and_no_default_exceeds_the_maximum() {
         ("min.compaction.lag.ms=9", 9, 9),
         ("max.compaction.lag.ms=5 min.compaction.lag.ms=9", 9, 9),
     ] {
-        let found = (lag(Settings::default(), words), lag(Settings::of_new_topic(), words));
+        let found = (lag(Settings::default(), words), lag(Settings::inheriting(&none), words));
         assert_eq!(found, (old, new), "{words}");
     }
-    let mut defaults = Settings::of_new_topic();
-    defaults.assign("min.compaction.lag.ms=9").unwrap();
-    let mut settings = defaults.clone();
-    settings.assign("max.compaction.lag.ms=5").unwrap();
-    settings.fit_default_lag(&defaults);
-    assert_eq!(settings.min_compaction_lag_ms(), 5);
 }
 
 #[test]

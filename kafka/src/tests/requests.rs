@@ -436,7 +436,7 @@ fn a_produce_as_large_as_kafka_takes_is_appended_in_several_entries() {
 }
 
 #[test]
-fn what_no_entry_can_hold_gets_a_final_error_and_no_setting_promises_it() {
+fn what_no_entry_can_hold_gets_a_final_error_whatever_the_setting_says() {
     let served = Served::start();
     let (mut client, scene) = (served.connect("all"), Scene::named("t"));
     let mut create = scene.create("delete");
@@ -444,7 +444,7 @@ fn what_no_entry_can_hold_gets_a_final_error_and_no_setting_promises_it() {
     (limit.name, limit.value) = (text("max.message.bytes"), Some(text("50000000")));
     client.ask(7, &create);
     let described = answer(&mut client, &scene, (DescribeConfigs, 4));
-    assert!(described.contains(r#""max.message.bytes", value: Some("15728640")"#), "{described}");
+    assert!(described.contains(r#""max.message.bytes", value: Some("50000000")"#), "{described}");
     let sized = |bytes: usize| batch([record("k", &"x".repeat(bytes - 75))]);
     assert_eq!(sized(15 << 20).len(), 15 << 20);
     for (bytes, code) in [(15 << 20, 0), ((15 << 20) + 1, Code::MessageTooLarge.code())] {

@@ -2,6 +2,7 @@
 
 use crate::error::Code::{self, *};
 use crate::state::command::{Command, VERSION_NEWEST};
+use crate::state::settings::{Settings, Source, conflicts};
 use crate::testing::commands::*;
 use crate::testing::{HOUR_MS, Machine};
 
@@ -64,13 +65,18 @@ fn a_wrong_setting_is_refused_by_its_name() {
         ("retension.ms", "1"),
         ("retention.ms", "-2"),
         ("retention.bytes", "1 GiB"),
-        ("cleanup.policy", ""),
+        ("cleanup.policy", "compact,"),
+        ("local.retention.ms", "1d"),
+        ("local.retention.bytes", "-7"),
+        ("remote.storage.enable", "yes"),
+        ("min.cleanable.dirty.ratio", "50"),
+        ("max.message.bytes", "2147483648"),
         ("message.timestamp.type", "logappendtime"),
         ("message.timestamp.after.max.ms", "-1"),
         ("segment.ms", &"1".repeat(129)),
     ] {
         let mut changed = settings("");
-        let refusal = changed.set(name, Some(value)).unwrap_err();
+        let refusal = changed.set(name, value).unwrap_err();
         assert!(refusal.to_string().contains(name), "{refusal}");
         assert_eq!((refusal.code, changed), (InvalidConfig, settings("")));
     }
@@ -79,7 +85,7 @@ fn a_wrong_setting_is_refused_by_its_name() {
 #[test]
 fn a_copy_of_the_defaults_is_an_ordinary_topic_without_limits() {
     let mut copy = settings("");
-    settings("").all().for_each(|(name, value, _)| copy.set(name, Some(value)).unwrap());
+    settings("").all().for_each(|(name, value, _)| copy.set(name, value).unwrap());
     assert_eq!((copy.is_kept(), copy.retention_ms(), copy.retention_bytes()), (false, None, None));
 }
 
@@ -119,5 +125,60 @@ fn only_small_segments_bring_the_first_compaction_forward() {
         ("min.cleanable.dirty.ratio=0.01", true),
     ] {
         assert_eq!(settings(words).tunes_compaction(), is_early, "{words}");
+    }
+}
+
+fn retention(settings: &Settings) -> (&str, Source) {
+    let (_, value, source) = settings.all().find(|it| it.0 == "retention.ms").unwrap();
+    (value, source)
+}
+
+#[test]
+fn a_topic_keeps_what_it_has_inherited_and_gets_the_present_default_for_what_is_removed() {
+    let (week, day) = (settings("retention.ms=7"), settings("retention.ms=1"));
+    let mut topic = Settings::inheriting(&week);
+    topic.reset(&day);
+    assert_eq!(retention(&topic), ("7", Source::Inherited));
+    topic.set("retention.ms", "7").unwrap();
+    assert_eq!(retention(&topic), ("7", Source::Own));
+    topic.reset(&day);
+    assert_eq!(retention(&topic), ("1", Source::Inherited));
+    topic.change("retention.ms", None, &week).unwrap();
+    assert_eq!((topic.retention_ms(), topic.to_string()), (Some(7), "retention.ms=7".into()));
+}
+
+/// The settings with these stored keys, which no gateway has checked.
+fn stored(pairs: &[(&str, &str)]) -> Settings {
+    let map: std::collections::BTreeMap<_, _> = pairs.iter().copied().collect();
+    rmp_serde::from_slice(&rmp_serde::to_vec(&map).unwrap()).unwrap()
+}
+
+#[test]
+fn an_inherited_value_that_an_older_gateway_has_changed_is_the_topics_own() {
+    let with = |value| stored(&[("retention.ms", value), ("inherited.retention.ms", "7")]);
+    assert_eq!(retention(&with("7")), ("7", Source::Inherited));
+    assert_eq!(retention(&with("9")), ("9", Source::Own));
+}
+
+#[test]
+fn conflicts_are_refused_unless_they_were_stored_or_the_whole_tier_is_inherited() {
+    let tier = "remote.storage.enable=true local.retention.ms=9";
+    let lags = stored(&[("min.compaction.lag.ms", "9"), ("max.compaction.lag.ms", "5")]);
+    for (old, change, is_taken) in [
+        (settings(tier), "retention.ms=5", false),
+        (settings(tier), "retention.ms=9", true),
+        (settings(tier), "remote.storage.enable=false", false),
+        (settings(tier), "remote.log.copy.disable=true", false),
+        (Settings::inheriting(&settings(tier)), "retention.ms=5", true),
+        (
+            Settings::inheriting(&settings("min.compaction.lag.ms=9")),
+            "max.compaction.lag.ms=5",
+            false,
+        ),
+        (lags, "retention.ms=5", true),
+    ] {
+        let mut new = old.clone();
+        new.assign(change, &Settings::default()).unwrap();
+        assert_eq!(conflicts::check_change(&new, &old, true).is_ok(), is_taken, "{old}: {change}");
     }
 }

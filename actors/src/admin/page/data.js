@@ -247,5 +247,5 @@ function retention({ kept, settings }) {
     ms != null && span(ms).replace(/ 0 \w+$/, ""),
     size != null && `${bytes(size)} per partition`,
   ];
-  return words.filter(Boolean).join(", ") || (kept ? "endless" : "until the log is trimmed");
+  return words.filter(Boolean).join(", ") || (kept ? "endless" : "no limit");
 }

@@ -6,15 +6,19 @@ use loglog_actors::settings::units::parse_age;
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::Outcome;
 use loglog_cli_common::output::after_change;
+use loglog_cli_common::statuses::Said;
 use loglog_cli_common::table::{counted, facts, grouped, table};
 use loglog_cli_common::tell;
-use loglog_client::PartKind;
+use loglog_client::{PartKind, Trouble};
 use serde_json::{Value, json};
 
 use super::{
     Asking, Consent, Gateway, Query, cell, cuts, deleted_table, fields, if_found, number, pairs,
     rows,
 };
+
+/// The topics that one line of `loglog status` names. `loglog topics list` shows all.
+const NAMED_MAX: usize = 20;
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -183,6 +187,23 @@ async fn delete(gateway: &Gateway, name: &str, purges: bool, consent: &Consent) 
     after_change(gateway.print(&answer, |_| told))
 }
 
+/// The gateways' warning of topics without a limit beside `[keep]`, if a node has told of it.
+pub(crate) fn unlimited_warning<'a>(said: impl Iterator<Item = &'a Said>) -> Option<&'a Trouble> {
+    said.flat_map(|it| &it.troubles).find(|it| it.code == "topic_unlimited")
+}
+
+/// Names the topics of that warning. Everybody may read troubles, so the warning names none, and
+/// a gateway lists only those that the caller may see.
+pub(crate) async fn unlimited_names(at: &Endpoints) -> Option<String> {
+    let gateway = Asking { gateway: None, json: false }.find(PartKind::Kafka, at).await.ok()?;
+    let topics = gateway.get("/topics", &Query::default()).await.ok()?;
+    let unlimited = rows(&topics).filter(|it| it["is_unlimited"] == true);
+    let names: Vec<_> = unlimited.map(|it| cell(&it["name"])).collect();
+    let (named, more) = names.split_at(names.len().min(NAMED_MAX));
+    let more = if more.is_empty() { String::new() } else { format!(" and {} more", more.len()) };
+    (!named.is_empty()).then(|| format!("topics without a limit: {}{more}", named.join(", ")))
+}
+
 fn content(topic: &Value) -> String {
     let records = counted(number(&topic["offsets"]), "record", "records");
     format!(
@@ -192,8 +213,9 @@ fn content(topic: &Value) -> String {
     )
 }
 
-fn settings(topic: &Value) -> String {
-    let each = pairs(&topic["settings"]).map(|(name, value)| format!("{name}={}", cell(value)));
+fn settings(topic: &Value, is_wanted: impl Fn(&str) -> bool) -> String {
+    let wanted = pairs(&topic["settings"]).filter(|(name, _)| is_wanted(name));
+    let each = wanted.map(|(name, value)| format!("{name}={}", cell(value)));
     each.collect::<Vec<_>>().join(" ")
 }
 
@@ -205,14 +227,16 @@ pub fn list(topics: &Value) -> String {
         let [offsets, bytes] = ["offsets", "bytes"].map(|it| grouped(number(&topic[it])));
         let [name, partitions, oldest] =
             ["name", "partitions", "oldest_log_offset"].map(|it| cell(&topic[it]));
-        vec![name, partitions, offsets, bytes, oldest, settings(topic)]
+        vec![name, partitions, offsets, bytes, oldest, settings(topic, |_| true)]
     };
     let all = [heading.map(String::from).to_vec()].into_iter().chain(rows(topics).map(row));
     table(&all.collect::<Vec<_>>())
 }
 
 fn describe(topic: &Value) -> String {
-    let set = Some(settings(topic)).filter(|it| !it.is_empty());
+    let is_inherited = |name: &str| rows(&topic["inherited"]).any(|it| it == name);
+    let own = Some(settings(topic, |it| !is_inherited(it))).filter(|it| !it.is_empty());
+    let inherited = settings(topic, is_inherited);
     let size = match ["bytes", "archived_bytes"].map(|it| number(&topic[it])) {
         [all, 0] => about_bytes(all),
         [all, archived] => {
@@ -220,12 +244,15 @@ fn describe(topic: &Value) -> String {
             format!("{}: {local} on the nodes, {archived} in the archive alone", about_bytes(all))
         }
     };
-    let about = facts(&[
+    let mut about = vec![
         ("topic", cell(&topic["name"])),
         ("size", size),
-        ("settings", set.unwrap_or_else(|| "all defaults".to_owned())),
-    ]);
-    format!("{about}\n{}", fields(&topic["ranges"], &["partition", "start", "end"]))
+        ("settings", own.unwrap_or_else(|| "all defaults".to_owned())),
+    ];
+    if !inherited.is_empty() {
+        about.push(("inherited", inherited));
+    }
+    format!("{}\n{}", facts(&about), fields(&topic["ranges"], &["partition", "start", "end"]))
 }
 
 #[cfg(test)]

@@ -1,40 +1,26 @@
 //! The settings of a topic, under Kafka's names.
+//!
+//! A topic stores a copy of each default that it inherits from the gateways. So apply needs no
+//! option, and a changed default deletes no records of the topics that exist.
+
+pub(crate) mod conflicts;
+mod known;
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
-use std::sync::LazyLock;
 
 use loglog_ingress::rights::Right;
 use serde::{Deserialize, Serialize};
 
+use self::known::*;
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::limits::{BATCH_BYTES_MAX, REPLICAS_MAX};
 
-/// More than any sensible value needs.
-const VALUE_BYTES_MAX: usize = 128;
-const NO_LIMIT: &str = "9223372036854775807";
 /// Kafka compacts only closed segments. Below these limits it closes a topic's first one soon.
 const SHORT_SEGMENT_MS: u64 = 600_000;
 const SMALL_SEGMENT_BYTES: u64 = 16 << 20;
 
-const POLICY: &str = "cleanup.policy";
-const RETENTION_MS: &str = "retention.ms";
-const RETENTION_BYTES: &str = "retention.bytes";
-const BATCH_BYTES: &str = "max.message.bytes";
-const COMPACTION_LAG_MS: &str = "min.compaction.lag.ms";
-const COMPACTION_LAG_MAX_MS: &str = "max.compaction.lag.ms";
-const DIRTY_RATIO: &str = "min.cleanable.dirty.ratio";
-const TOMBSTONE_MS: &str = "delete.retention.ms";
-const TIER: &str = "remote.storage.enable";
-const LOCAL_MS: &str = "local.retention.ms";
-const LOCAL_BYTES: &str = "local.retention.bytes";
-const TIME_TYPE: &str = "message.timestamp.type";
-const TIME_AFTER_MS: &str = "message.timestamp.after.max.ms";
-const TIME_BEFORE_MS: &str = "message.timestamp.before.max.ms";
-/// Kafka 3 has it for whichever of the two before is not set.
-const TIME_DIFFERENCE_MS: &str = "message.timestamp.difference.max.ms";
-const APPEND_TIME: &str = "LogAppendTime";
 /// It is stored among the settings, but only operators see and change it as one.
 pub(crate) const REPLICAS: &str = "replicas";
 /// It is stored among the settings of the topics that have today's defaults, and nobody sees it.
@@ -42,133 +28,80 @@ pub(crate) const REPLICAS: &str = "replicas";
 const NEW_DEFAULTS: &str = "defaults.2";
 /// The default of all other topics. An upgrade must not let their records go earlier.
 const OLD_COMPACTION_LAG_MS: &str = "3600000";
+/// An inherited value is stored a second time, under this prefix and its name. Gateways of 0.3.0
+/// obey the first copy. If they change it, the two differ, and the value counts as the topic's own.
+const INHERITED: &str = "inherited.";
 
-#[derive(Clone, Copy)]
-enum Allowed {
-    /// A whole number of at least this.
-    From(i64),
-    Policies,
-    TimeTypes,
-    /// The setting has no meaning here, or has its default if the value is malformed.
-    Anything,
-}
-
-/// Each setting with its default.
-const KNOWN: [(&str, &str, Allowed); 35] = [
-    (POLICY, "delete", Allowed::Policies),
-    // Not -1: a tool that copies a topic's settings would make the copy outlive the nodes'
-    // retention.
-    (RETENTION_MS, NO_LIMIT, Allowed::From(-1)),
-    (RETENTION_BYTES, "-1", Allowed::From(-1)),
-    (BATCH_BYTES, "1048588", Allowed::From(0)),
-    (COMPACTION_LAG_MS, "0", Allowed::From(0)),
-    (TOMBSTONE_MS, "86400000", Allowed::From(0)),
-    (TIME_TYPE, "CreateTime", Allowed::TimeTypes),
-    (TIME_AFTER_MS, NO_LIMIT, Allowed::From(0)),
-    (TIME_BEFORE_MS, NO_LIMIT, Allowed::From(0)),
-    (TIME_DIFFERENCE_MS, NO_LIMIT, Allowed::From(0)),
-    ("compression.type", "producer", Allowed::Anything),
-    ("compression.gzip.level", "-1", Allowed::Anything),
-    ("compression.lz4.level", "9", Allowed::Anything),
-    ("compression.zstd.level", "3", Allowed::Anything),
-    ("file.delete.delay.ms", "60000", Allowed::Anything),
-    ("flush.messages", "1", Allowed::Anything),
-    ("flush.ms", "0", Allowed::Anything),
-    ("follower.replication.throttled.replicas", "", Allowed::Anything),
-    ("index.interval.bytes", "4096", Allowed::Anything),
-    ("leader.replication.throttled.replicas", "", Allowed::Anything),
-    (LOCAL_BYTES, "-2", Allowed::Anything),
-    (LOCAL_MS, "-2", Allowed::Anything),
-    (COMPACTION_LAG_MAX_MS, NO_LIMIT, Allowed::Anything),
-    ("message.downconversion.enable", "false", Allowed::Anything),
-    ("message.format.version", "3.0-IV1", Allowed::Anything),
-    (DIRTY_RATIO, "0.5", Allowed::Anything),
-    ("min.insync.replicas", "1", Allowed::Anything),
-    ("preallocate", "false", Allowed::Anything),
-    ("remote.log.copy.disable", "false", Allowed::Anything),
-    (TIER, "false", Allowed::Anything),
-    ("segment.bytes", "1073741824", Allowed::Anything),
-    ("segment.index.bytes", "10485760", Allowed::Anything),
-    ("segment.jitter.ms", "0", Allowed::Anything),
-    ("segment.ms", "604800000", Allowed::Anything),
-    ("unclean.leader.election.enable", "false", Allowed::Anything),
-];
-
-/// Kafka 4 has added these. They have no meaning here, and are shown only if they are set.
-const NEWER: [&str; 5] = [
-    "errors.deadletterqueue.group.enable",
-    "max.decompressed.message.bytes",
-    "remote.copy.lag.bytes",
-    "remote.copy.lag.ms",
-    "remote.log.delete.on.disable",
-];
-
-/// What was set for a topic. All else has its default.
+/// What a topic has set or inherited. All else has its built-in default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Settings(BTreeMap<String, String>);
 
+/// Where the value of a setting comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    Own,
+    /// The operator's defaults for topics.
+    Inherited,
+    BuiltIn,
+}
+
 impl fmt::Display for Settings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let shown = self.0.iter().filter(|(name, _)| *name != NEW_DEFAULTS);
+        let is_shown = |name: &str| name != NEW_DEFAULTS && !name.starts_with(INHERITED);
+        let shown = self.0.iter().filter(|(name, _)| is_shown(name));
         let each = shown.map(|(name, value)| format!("{name}={}", value.escape_debug()));
         f.write_str(&each.collect::<Vec<_>>().join(" "))
     }
 }
 
-fn items(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',').map(str::trim)
-}
-
-fn default_of(name: &str) -> &'static str {
-    KNOWN.iter().find(|known| known.0 == name).map_or("", |known| known.1)
+fn inherited_key(name: &str) -> String {
+    format!("{INHERITED}{name}")
 }
 
 impl Settings {
-    pub(crate) fn of_new_topic() -> Self {
-        Self([(NEW_DEFAULTS.to_owned(), String::new())].into())
+    /// Those of a new topic, which inherits all of the operator's `defaults`.
+    pub(crate) fn inheriting(defaults: &Self) -> Self {
+        let mut settings = Self([(NEW_DEFAULTS.to_owned(), String::new())].into());
+        if let Some(count) = defaults.0.get(REPLICAS) {
+            settings.0.insert(REPLICAS.to_owned(), count.clone());
+        }
+        for known in &KNOWN {
+            settings.inherit(known.name, defaults);
+        }
+        settings
     }
 
-    /// `None` brings the default back.
-    pub(crate) fn set(&mut self, name: &str, value: Option<&str>) -> Verdict {
-        let unknown = || format!("topics have no setting '{name:.100}': check its spelling");
-        let newer = NEWER.map(|name| (name, "", Allowed::Anything));
-        let known = KNOWN.iter().chain(&newer).find(|known| known.0 == name);
-        let (_, default, allowed) =
-            known.ok_or_else(|| Refusal::new(Code::InvalidConfig, unknown()))?;
-        let Some(value) = value.map(str::trim) else {
-            self.0.remove(name);
-            return Ok(());
-        };
-        require!(
-            value.len() <= VALUE_BYTES_MAX,
-            InvalidConfig,
-            "{name} may have at most {VALUE_BYTES_MAX} bytes"
-        );
-        match *allowed {
-            Allowed::From(least) => require!(
-                value.parse().is_ok_and(|number: i64| number >= least),
-                InvalidConfig,
-                "{name} is '{value}', but must be a whole number of at least {least}"
-            ),
-            Allowed::Policies => require!(
-                items(value).all(|policy| ["compact", "delete"].contains(&policy)),
-                InvalidConfig,
-                "{name} is '{value}', but must be 'delete', 'compact' or 'compact,delete'"
-            ),
-            Allowed::TimeTypes => require!(
-                [*default, APPEND_TIME].contains(&value),
-                InvalidConfig,
-                "{name} is '{value}', but must be '{default}' or '{APPEND_TIME}'"
-            ),
-            Allowed::Anything => {}
+    fn inherit(&mut self, name: &str, defaults: &Self) {
+        for key in [name.to_owned(), inherited_key(name)] {
+            match defaults.0.get(name) {
+                Some(value) => self.0.insert(key, value.clone()),
+                None => self.0.remove(&key),
+            };
         }
-        self.0.insert(name.to_owned(), value.to_owned());
+    }
+
+    /// Gives the topic a value of its own.
+    pub(crate) fn set(&mut self, name: &str, value: &str) -> Verdict {
+        self.0.insert(name.to_owned(), find(name)?.parse(value)?);
+        self.0.remove(&inherited_key(name));
         Ok(())
     }
 
-    /// Brings all defaults back.
-    pub(crate) fn reset(&mut self) {
-        self.0.retain(|name, _| name == REPLICAS || name == NEW_DEFAULTS);
+    /// Without a `value`, the topic inherits that of the operator's `defaults`, if they have one.
+    pub(crate) fn change(&mut self, name: &str, value: Option<&str>, defaults: &Self) -> Verdict {
+        match value {
+            Some(value) => self.set(name, value),
+            None => find(name).map(|known| self.inherit(known.name, defaults)),
+        }
+    }
+
+    /// Replaces the topic's own values by the `defaults`. What it has inherited before stays.
+    pub(crate) fn reset(&mut self, defaults: &Self) {
+        for known in &KNOWN {
+            if self.source(known.name) == Source::Own {
+                self.inherit(known.name, defaults);
+            }
+        }
     }
 
     /// A number below 1 changes nothing.
@@ -192,7 +125,7 @@ impl Settings {
     }
 
     /// Takes `name=value`. Without a value, it brings the default back.
-    pub(crate) fn assign(&mut self, text: &str) -> Verdict {
+    pub(crate) fn assign(&mut self, text: &str, defaults: &Self) -> Verdict {
         let wrong = || format!("write a setting as name=value, and not as '{text:.100}'");
         let (name, value) =
             text.split_once('=').ok_or_else(|| Refusal::new(Code::InvalidConfig, wrong()))?;
@@ -203,39 +136,65 @@ impl Settings {
                     || Refusal::new(Code::InvalidConfig, "replicas must be a number from 1 on");
                 self.set_replicas(count.ok_or_else(wrong)?)
             }
-            (name, value) => self.set(name, value),
+            (name, value) => self.change(name, value, defaults),
         }
     }
 
     /// Adds the items of `change` to a setting that is a list, or removes them.
     pub(crate) fn edit_list(&mut self, name: &str, change: &str, adds: bool) -> Verdict {
-        let is_list = name == POLICY || name.ends_with(".throttled.replicas");
-        require!(is_list, InvalidConfig, "'{name:.100}' is not a list: set its whole value");
+        require!(
+            find(name)?.is_list(),
+            InvalidConfig,
+            "'{name}' is not a list: set its whole value"
+        );
         let has = |list, item: &str| items(list).any(|it| it == item);
         let old = self.get(name);
         let stays = items(old).filter(|it| !it.is_empty() && (adds || !has(change, it)));
         let list: Vec<_> = stays.chain(items(change).filter(|it| adds && !has(old, it))).collect();
-        self.set(name, Some(&list.join(",")))
+        self.set(name, &list.join(","))
     }
 
-    /// Each setting's name and value, and whether it was set.
-    pub(crate) fn all(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
-        let newer = NEWER.into_iter().filter(|name| self.0.contains_key(*name));
-        let names = KNOWN.iter().map(|known| known.0).chain(newer);
-        names.map(|name| (name, self.get(name), self.0.contains_key(name)))
+    /// Each setting's name, value and source.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&'static str, &str, Source)> {
+        let shown = KNOWN.iter().filter(|it| it.default.is_some() || self.0.contains_key(it.name));
+        shown.map(|it| (it.name, self.get(it.name), self.source(it.name)))
     }
 
-    /// The value in effect. Programs set `max.message.bytes` far above what they send, so a value
-    /// that cannot be kept is lowered and not refused.
+    /// The operator's defaults under the names that they have at a broker of Kafka, each with its
+    /// value and whether the operator has set it.
+    pub(crate) fn at_broker(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
+        KNOWN.iter().filter_map(|known| {
+            let set = self.0.get(known.name);
+            let value = set.map(String::as_str).or(known.default)?;
+            Some((known.at_broker?, value, set.is_some()))
+        })
+    }
+
+    /// Whether any value is the topic's own. Apply uses it, so it does not depend on which
+    /// settings this release knows.
+    pub(crate) fn has_own(&self) -> bool {
+        let is_setting =
+            |key: &str| ![NEW_DEFAULTS, REPLICAS].contains(&key) && !key.starts_with(INHERITED);
+        self.0.keys().any(|key| is_setting(key) && self.source(key) == Source::Own)
+    }
+
+    fn source(&self, name: &str) -> Source {
+        match self.0.get(name) {
+            None => Source::BuiltIn,
+            Some(value) if self.0.get(&inherited_key(name)) == Some(value) => Source::Inherited,
+            Some(_) => Source::Own,
+        }
+    }
+
     fn get(&self, name: &str) -> &str {
-        static LARGEST: LazyLock<String> = LazyLock::new(|| BATCH_BYTES_MAX.to_string());
         if name == COMPACTION_LAG_MS {
             return self.compaction_lag();
         }
-        let value = self.0.get(name).map_or_else(|| default_of(name), String::as_str);
-        let is_too_large =
-            name == BATCH_BYTES && value.parse().is_ok_and(|it: usize| it > BATCH_BYTES_MAX);
-        if is_too_large { &LARGEST } else { value }
+        self.0.get(name).map_or_else(|| default_of(name), String::as_str)
+    }
+
+    fn is_on(&self, name: &str) -> bool {
+        self.get(name).eq_ignore_ascii_case("true")
     }
 
     /// No default exceeds the topic's own maximum.
@@ -252,15 +211,6 @@ impl Settings {
         self.max_compaction_lag_ms().is_some_and(|max| Some(max) < lag.parse().ok())
     }
 
-    /// For a new topic: lowers the lag that it has from the gateway's `defaults` to its maximum.
-    pub(crate) fn fit_default_lag(&mut self, defaults: &Self) {
-        let lag = defaults.compaction_lag();
-        if lag == self.compaction_lag() && self.exceeds_lag_max(lag) {
-            let max = self.get(COMPACTION_LAG_MAX_MS).to_owned();
-            self.0.insert(COMPACTION_LAG_MS.to_owned(), max);
-        }
-    }
-
     /// `None` if the value means that there is no limit.
     fn limit(&self, name: &str) -> Option<u64> {
         Some(self.get(name)).filter(|value| *value != NO_LIMIT)?.parse().ok()
@@ -274,7 +224,7 @@ impl Settings {
         self.has_policy("compact")
     }
 
-    /// Whether it is compacted or endless. Such records outlive the nodes' retention.
+    /// Whether it is compacted or endless. Only such records outlive a trim in version 1.
     pub(crate) fn is_kept(&self) -> bool {
         self.is_compacted() || self.get(RETENTION_MS).parse() == Ok(-1)
     }
@@ -287,8 +237,10 @@ impl Settings {
         self.limit(RETENTION_BYTES).filter(|_| self.has_policy("delete"))
     }
 
+    /// Programs set `max.message.bytes` far above what they send, so a value that no entry can hold
+    /// is not refused.
     pub(crate) fn batch_bytes_max(&self) -> u64 {
-        self.limit(BATCH_BYTES).unwrap_or(u64::MAX)
+        self.limit(BATCH_BYTES).unwrap_or(u64::MAX).min(BATCH_BYTES_MAX as u64)
     }
 
     /// Whether the gateway's time takes the place of the producer's.
@@ -311,7 +263,7 @@ impl Settings {
         first..=limit(TIME_AFTER_MS).map_or(i64::MAX, |it| now.saturating_add(it))
     }
 
-    /// Whether nothing but the nodes' retention limits the topic.
+    /// Whether it neither limits its records, nor says that they stay for ever.
     pub(crate) fn sets_no_retention(&self) -> bool {
         !self.is_kept() && self.retention_ms().is_none() && self.retention_bytes().is_none()
     }
@@ -323,7 +275,7 @@ impl Settings {
 
     /// Whether it asks for its older records to lie in the archive alone.
     pub(crate) fn is_tiered(&self) -> bool {
-        self.get(TIER).eq_ignore_ascii_case("true")
+        self.is_on(TIER)
     }
 
     /// The age from which on records may lie in the archive alone.
@@ -357,7 +309,7 @@ impl Settings {
         self.limit(TOMBSTONE_MS).unwrap_or(u64::MAX)
     }
 
-    /// Version 1 took any text for it.
+    /// Releases before 0.4.0 took any text for it.
     pub(crate) fn dirty_ratio(&self) -> f64 {
         let ratio = self.get(DIRTY_RATIO).parse().ok();
         ratio.filter(|it| (0.0..=1.0).contains(it)).unwrap_or(0.5)
@@ -411,7 +363,7 @@ impl Settings {
             && self.replicas() == old.replicas()
             && changes.all(|(name, value, _)| {
                 let mut single = old.clone();
-                single.set(name, Some(value)).is_ok() && single.shortens(old)
+                single.set(name, value).is_ok() && single.shortens(old)
             })
     }
 }
