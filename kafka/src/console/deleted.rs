@@ -8,6 +8,7 @@ use loglog_ingress::rights::Right;
 use serde_json::{Value, json};
 
 use super::{Asked, Found, topics};
+use crate::gateway::upgrade::check_renaming;
 use crate::state::command::Command;
 use crate::state::deletion::KEPT_MS;
 use crate::state::topics::{Deleted, check_not_internal};
@@ -59,6 +60,7 @@ pub(super) async fn undelete(asked: &Asked<'_>) -> Found {
     if name != old {
         // Others may read it under its new name.
         caller.may_use(Right::Read, Kind::Topic, &old)?;
+        check_renaming(asked.gateway.replica().state.version())?;
     }
     check_not_internal(&name)?;
     let why = format!(

@@ -68,3 +68,14 @@ pub(crate) fn check_understood(command: &Command, version: u8) -> Verdict {
     }
     Ok(())
 }
+
+/// Before version 4 a topic keeps its id under a new name, so it would get the old name's records.
+pub(crate) fn check_renaming(version: u8) -> Verdict {
+    require!(
+        version > 3,
+        InvalidRequest,
+        "to bring a topic back under another name, first update all gateways, and run `loglog \
+         upgrade`"
+    );
+    Ok(())
+}

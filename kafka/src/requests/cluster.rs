@@ -13,7 +13,7 @@ use loglog_ingress::rights::Right;
 use tokio::time::{Instant, timeout_at};
 
 use super::topic_ids::{id_of, uuid};
-use super::{Call, acls, distinct, text, why};
+use super::{Call, acls, consumers_of_deleted, distinct, text, why};
 use crate::error::{Code, Refusal, Verdict, require};
 use crate::gateway::Gateway;
 use crate::gateway::directory::Directory;
@@ -76,7 +76,7 @@ pub(super) async fn metadata(call: &Call<'_>, request: MetadataRequest) -> Metad
         let (name, unknown) = match name_of(&asked) {
             Some(name) => (Some(name.as_str()), Code::UnknownTopicOrPartition),
             None => {
-                (id_of(asked.topic_id).and_then(|it| all.name_of(it)), Code::UnknownTopicId)
+                (id_of(asked.topic_id).and_then(|it| all.name_of_public(it)), Code::UnknownTopicId)
             }
         };
         match name.and_then(|name| all.all().get_key_value(name)).filter(is_seen) {
@@ -133,6 +133,7 @@ async fn create(call: &Call<'_>, name: &str, until: Instant) -> Verdict {
         "there is no topic '{name}', and '{}' needs `append` to create it",
         call.name
     );
+    consumers_of_deleted::check(call, name)?;
     let settings = Settings::inheriting(&gateway.topic_defaults());
     let command = Command::CreateTopic { name: name.to_owned(), partitions, settings };
     timeout_at(until, call.session.submit(command))
@@ -163,7 +164,7 @@ fn describe_topic(directory: &Directory, name: &str, topic: &Topic) -> MetadataR
     let partitions = (0..topic.partitions).map(|it| describe_partition(directory, name, topic, it));
     message!(MetadataResponseTopic {
         name: Some(text(name).into()),
-        topic_id: uuid(topic.id),
+        topic_id: uuid(topic.public_id()),
         partitions: partitions.collect()
     })
 }

@@ -62,8 +62,10 @@ fn beat_of(call: &Call<'_>, request: &ConsumerGroupHeartbeatRequest) -> Verdict<
     check(call, request)?;
     let names = request.subscribed_topic_names.as_ref();
     names.into_iter().flatten().try_for_each(|name| call.may_see_topic(name))?;
+    let own_id =
+        |uuid| Some(call.session.gateway.replica().state.topics.id_of_public(id_of(uuid)?));
     let owned = request.topic_partitions.as_ref().map(|topics| {
-        let ours = topics.iter().filter_map(|it| Some((id_of(it.topic_id)?, &it.partitions)));
+        let ours = topics.iter().filter_map(|it| Some((own_id(it.topic_id)?, &it.partitions)));
         ours.flat_map(|(topic, all)| all.iter().map(move |&index| PartitionId { topic, index }))
     });
     Ok(Beat {
@@ -178,13 +180,17 @@ async fn hear(
         member_epoch: epoch
     });
     if epoch >= JOINS {
-        let groups = &gateway.replica().state.groups;
+        let State { groups, topics, .. } = &gateway.replica().state;
         let Holding { epoch, assigned, .. } = &groups.consumers(name)?.member(&id)?.holding;
         response.member_epoch = *epoch;
         response.heartbeat_interval_ms = groups.timing(name).heartbeat_ms();
-        if is_full(request) || before.as_ref() != Some(assigned) {
+        // A topic that was renamed between two heartbeats has another id in the same assignment.
+        let is_renamed = |id: &PartitionId| topics.public_id_of(id.topic) != id.topic;
+        let may_have_new_ids = !is_idle && assigned.keys().any(is_renamed);
+        if is_full(request) || before.as_ref() != Some(assigned) || may_have_new_ids {
             let topics = by_topic(assigned.keys()).into_iter().map(|(topic, partitions)| {
-                message!(TopicPartitions { topic_id: uuid(topic), partitions: partitions })
+                let id = uuid(topics.public_id_of(topic));
+                message!(TopicPartitions { topic_id: id, partitions: partitions })
             });
             response.assignment = Some(message!(Assignment { topic_partitions: topics.collect() }));
         }
@@ -243,7 +249,7 @@ fn describe_member(call: &Call<'_>, state: &State, id: &str, it: &Consumer) -> d
         let seen = topics.into_iter().filter_map(|(topic, partitions)| {
             let name = state.topics.name_of(topic).filter(|it| call.permissions.sees_topic(it))?;
             Some(message!(described::TopicPartitions {
-                topic_id: uuid(topic),
+                topic_id: uuid(state.topics.public_id_of(topic)),
                 topic_name: text(name).into(),
                 partitions: partitions
             }))

@@ -20,6 +20,7 @@ mod cluster;
 mod codes;
 mod configs;
 mod consumers;
+mod consumers_of_deleted;
 mod decode;
 mod fetch;
 mod fetch_answer;
@@ -165,7 +166,7 @@ pub(crate) async fn begin(session: &Session, mut frame: Bytes) -> Result<Begun<'
     let unknown =
         || call.close("show a known certificate, or a token with SASL/PLAIN, or use SCRAM");
     (call.name, call.permissions) = session.caller().ok_or_else(unknown)?;
-    session.note_use();
+    session.note_use(call.key);
     let oldest_known = call.key.valid_versions().min;
     if call.version < oldest_known {
         if frame.len() > COMMAND_BYTES_MAX {

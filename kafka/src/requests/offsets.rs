@@ -192,7 +192,8 @@ fn fetch_group(
         for id in committed.keys().chain(&pending) {
             let name = state.topics.name_of(id.topic).filter(|it| call.permissions.sees_topic(it));
             if let Some(name) = name {
-                topics.entry((name, topic_ids::uuid(id.topic))).or_default().insert(id.index);
+                let uuid = topic_ids::uuid(state.topics.public_id_of(id.topic));
+                topics.entry((name, uuid)).or_default().insert(id.index);
             }
         }
     }

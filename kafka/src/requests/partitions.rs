@@ -46,7 +46,7 @@ pub(super) async fn describe(
             },
         }));
         let Ok(topic) = found else { continue };
-        described.topic_id = uuid(topic.id);
+        described.topic_id = uuid(topic.public_id());
         for index in if name == first { first_index } else { 0 }..topic.partitions {
             if left == 0 {
                 return response.with_next_cursor(Some(cursor(index)));

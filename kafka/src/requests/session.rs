@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use kafka_protocol::messages::ApiKey;
 use loglog_gateway::{Gate, Secret};
 use loglog_ingress::limits::kafka::UNUSED_MAX;
 use loglog_ingress::permissions::Permissions;
@@ -50,6 +51,15 @@ pub(crate) enum Close {
     Because(String),
 }
 
+/// What a connection's requests have shown its client to be. One that does both is a producer.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Role {
+    #[default]
+    Unknown,
+    Consumer,
+    Producer,
+}
+
 pub(crate) struct Session {
     pub(crate) service: Arc<Service>,
     pub(crate) gateway: Arc<Gateway>,
@@ -85,6 +95,7 @@ struct Memory {
     is_transactional: bool,
     /// Whether it has done more here than to greet and to log in.
     is_used: bool,
+    role: Role,
     is_closed: bool,
 }
 
@@ -224,8 +235,18 @@ impl Session {
         true
     }
 
-    pub(crate) fn note_use(&self) {
-        self.memory.lock().is_used = true;
+    pub(crate) fn note_use(&self, request: ApiKey) {
+        let role = match request {
+            ApiKey::Produce | ApiKey::InitProducerId => Role::Producer,
+            ApiKey::Fetch => Role::Consumer,
+            _ => Role::Unknown,
+        };
+        let mut memory = self.memory.lock();
+        (memory.is_used, memory.role) = (true, memory.role.max(role));
+    }
+
+    pub(crate) fn role(&self) -> Role {
+        self.memory.lock().role
     }
 
     pub(crate) fn note_transactional(&self) {

@@ -10,11 +10,11 @@ use super::{Call, text};
 /// The upper half of a topic's UUID. Kafka reserves some in which it is 0.
 const PREFIX: u64 = u64::from_be_bytes(*b"LogLog\0\0");
 
-pub(crate) const fn uuid(topic: u64) -> Uuid {
-    Uuid::from_u64_pair(PREFIX, topic)
+pub(crate) const fn uuid(public_id: u64) -> Uuid {
+    Uuid::from_u64_pair(PREFIX, public_id)
 }
 
-/// `None` if no topic can have this UUID.
+/// A topic's public id, or `None` if no topic can have this UUID.
 pub(super) fn id_of(uuid: Uuid) -> Option<u64> {
     let (prefix, topic) = uuid.as_u64_pair();
     (prefix == PREFIX).then_some(topic)
@@ -33,7 +33,7 @@ pub(crate) const fn are_used(key: ApiKey, version: i16) -> bool {
 /// `None` also if the caller may not see the topic.
 pub(super) fn name_of(call: &Call<'_>, uuid: Uuid) -> Option<TopicName> {
     let replica = call.session.gateway.replica();
-    let name = replica.state.topics.name_of(id_of(uuid)?)?;
+    let name = replica.state.topics.name_of_public(id_of(uuid)?)?;
     call.permissions.sees_topic(name).then(|| text(name).into())
 }
 

@@ -142,12 +142,12 @@ pub(super) async fn delete(call: &Call<'_>, request: DeleteTopicsRequest) -> Del
             let name =
                 name.as_ref().ok_or(fresh.clone().err().unwrap_or(Code::UnknownTopicId.into()))?;
             call.may(Right::Trim, Kind::Topic, name).and(fresh.clone())?;
-            let id = match topic_ids::id_of(topic_id) {
-                Some(id) => id,
-                None => gateway.replica().state.topics.get(name)?.id,
-            };
+            let (id, public_id) =
+                gateway.replica().state.topics.get(name).map(|it| (it.id, it.public_id()))?;
+            // Another topic may have got the name meanwhile.
+            require!(named.is_some() || uuid(public_id) == topic_id, UnknownTopicId);
             call.session.submit(Command::DeleteTopic { name: name.to_string(), id }).await?;
-            Ok(id)
+            Ok(public_id)
         };
         let deleted = deleting.await;
         topic_id = deleted.as_ref().map_or(topic_id, |id| uuid(*id));

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use super::State;
 use super::topics::{Deleted, Topic};
+use super::{Effects, State};
 use crate::error::{Code, Refusal, Verdict};
-use crate::state::command::Deletion;
+use crate::state::command::{Deletion, Membership};
 
 /// A deleted topic is purged after this time.
 pub(crate) const KEPT_MS: u64 = 24 * 3_600_000;
@@ -40,11 +40,46 @@ impl State {
         deletion: Deletion,
         name: String,
         replaced: Option<u64>,
+        effects: &mut Effects,
     ) -> Verdict {
         self.check_undelete(deletion, &name, replaced)?;
-        replaced.into_iter().try_for_each(|id| self.delete_topic(at, &name, id))?;
-        self.topics.undelete(at, deletion.id, name);
+        let unused = self.unused_successor(deletion, &name);
+        if unused.is_some() {
+            self.evict_readers(at, &name, effects);
+        }
+        if let Some(id) = replaced {
+            self.delete_topic(at, &name, id)?;
+        } else if let Some(id) = unused {
+            let topic = self.topics.take(&name, id)?;
+            self.purge(&[topic]);
+        }
+        self.topics.undelete(at, deletion.id, name, self.version());
         Ok(())
+    }
+
+    /// From version 4 on: the id of the topic that has taken the deleted topic's own `name`, if
+    /// nothing is lost with it. A client creates such a topic just by asking for that name.
+    fn unused_successor(&self, deletion: Deletion, name: &str) -> Option<u64> {
+        let (deleted, present) =
+            (self.topics.find_deleted(deletion).ok()?, self.topics.get(name).ok()?);
+        let gives_way =
+            self.version() > 3 && deleted.name == name && self.topics.is_unused(present);
+        gives_way.then_some(present.id)
+    }
+
+    /// Removes all members of the groups that subscribe to this topic. Their positions can then
+    /// no longer be committed, and they join again at their groups' offsets.
+    fn evict_readers(&mut self, at: u64, topic: &str, effects: &mut Effects) {
+        let readers: Vec<_> = self.groups.readers_of(topic).map(|(name, _)| name.clone()).collect();
+        for name in readers {
+            let roster = self.groups.get(&name).into_iter().flat_map(|it| it.roster());
+            for member in Vec::from_iter(roster.map(|[id, ..]| id.clone())) {
+                let who = Membership { group: name.clone(), member, ..Membership::default() };
+                // Cannot fail: the roster has this member.
+                let _ = self.remove_member(at, &who, None);
+            }
+            effects.groups.push(name);
+        }
     }
 
     /// Checks that the deleted topic can get this `name`, in place of the topic `replaced`.
@@ -54,11 +89,12 @@ impl State {
         name: &str,
         replaced: Option<u64>,
     ) -> Verdict {
+        if let Some(unused) = self.unused_successor(deletion, name) {
+            return self.topics.check_undelete(deletion, name, replaced.or(Some(unused)));
+        }
         self.topics.check_undelete(deletion, name, replaced)?;
         // A member would go on at its position in the replaced topic, and skip records.
-        let mut groups = self.groups.all().iter().filter(|_| replaced.is_some());
-        let reader =
-            groups.find(|(_, it)| it.subscribed_topics().is_some_and(|it| it.contains(name)));
+        let reader = replaced.and_then(|_| self.groups.readers_of(name).next());
         let Some((group, _)) = reader else { return Ok(()) };
         let why =
             format!("members of group {group:?} read the present topic '{name}': stop them first");

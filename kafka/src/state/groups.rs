@@ -84,6 +84,13 @@ impl Groups {
         group.check(who).map(|()| group)
     }
 
+    /// The groups whose members subscribe to this topic.
+    pub(super) fn readers_of(&self, topic: &str) -> impl Iterator<Item = (&String, &Group)> {
+        let reads =
+            move |group: &Group| group.subscribed_topics().is_some_and(|it| it.contains(topic));
+        self.groups.iter().filter(move |(_, group)| reads(group))
+    }
+
     /// `change` also gets the bytes by which the group may grow.
     pub(super) fn change(
         &mut self,

@@ -177,7 +177,7 @@ impl State {
             }
             Command::DeleteTopic { name, id } => self.delete_topic(at, &name, id)?,
             Command::UndeleteTopic { deletion, name, replaced } => {
-                self.undelete_topic(at, deletion, name, replaced)?;
+                self.undelete_topic(at, deletion, name, replaced, effects)?;
             }
             Command::PurgeTopics(deletions) => self.purge_topics(&deletions),
             Command::AddPartitions { name, total } => {
@@ -261,12 +261,7 @@ impl State {
             Command::Leave { who, timer } => {
                 let may = timer.is_none_or(|it| self.brokers.coordinates(it.sender, &who.group));
                 require!(may, NotCoordinator);
-                let (since, read) = (timer.map(|it| it.since), self.topics_read_by(&who.group));
-                self.groups.change(at, &who.group, |group, _| match group.consumers() {
-                    Some(_) => group.change_consumers(|it| it.evict(&who, since, &self.topics)),
-                    None => group.leave(at, &who, since),
-                })?;
-                read.into_iter().for_each(|it| self.offsets.note_topics_read(&who.group, &it));
+                self.remove_member(at, &who, timer.map(|it| it.since))?;
                 effects.groups.push(who.group);
             }
             Command::Commit { who, within, offsets } => {
@@ -317,6 +312,19 @@ impl State {
             Command::SwitchTo3 | Command::SwitchTo4 => {}
         }
         Ok(outcome)
+    }
+
+    /// With `since`, the member stays if it has joined again after that entry.
+    fn remove_member(&mut self, at: u64, who: &Membership, since: Option<u64>) -> Verdict {
+        let read = self.topics_read_by(&who.group);
+        self.groups.change(at, &who.group, |group, _| match group.consumers() {
+            Some(_) => group.change_consumers(|it| it.evict(who, since, &self.topics)),
+            None => group.leave(at, who, since),
+        })?;
+        if let Some(read) = read {
+            self.offsets.note_topics_read(&who.group, &read);
+        }
+        Ok(())
     }
 
     /// From version 3 on: the ids of the topics to which a stable group subscribes. Its offsets

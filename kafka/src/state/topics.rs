@@ -24,6 +24,8 @@ pub(crate) struct Topics {
     deleted: Table<u64, Deleted>,
     /// By id. Whatever may add or remove a topic empties it.
     names: OnceCell<BTreeMap<u64, String>>,
+    /// The ids of the renamed topics by their public ids. It is emptied with the names.
+    renamed: OnceCell<BTreeMap<u64, u64>>,
     /// See [`Stamp::newest`]. It is emptied with the names.
     newest: OnceCell<Option<u64>>,
 }
@@ -53,6 +55,9 @@ pub(crate) struct Topic {
     /// From version 3 on: the entry that has last brought it back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     undeleted_at: Option<u64>,
+    /// From version 4 on: the entry that has last brought it back under another name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    renamed_at: Option<u64>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -71,6 +76,11 @@ pub(crate) struct Partition {
 }
 
 impl Topic {
+    /// The id by which clients know it. They take an id to have one name for ever, as in Kafka.
+    pub(crate) fn public_id(&self) -> u64 {
+        self.renamed_at.unwrap_or(self.id)
+    }
+
     /// The entry since which clients know it under its name.
     pub(super) fn named_at(&self) -> u64 {
         self.undeleted_at.unwrap_or(self.id)
@@ -121,6 +131,7 @@ impl Default for Topics {
             partitions: Table::new(b'P'),
             deleted: Table::weighed(b'Z', |_, it| it.topic.partitions.cast_unsigned() as usize),
             names: OnceCell::new(),
+            renamed: OnceCell::new(),
             newest: OnceCell::new(),
         }
     }
@@ -156,7 +167,7 @@ impl Topics {
     }
 
     fn forget_names(&mut self) {
-        (self.names, self.newest) = Default::default();
+        (self.names, self.renamed, self.newest) = Default::default();
     }
 
     pub(crate) fn deleted(&self) -> &BTreeMap<u64, Deleted> {
@@ -199,6 +210,37 @@ impl Topics {
 
     pub(crate) fn name_of(&self, id: u64) -> Option<&str> {
         self.names().get(&id).map(String::as_str)
+    }
+
+    /// The name of the topic that clients know by this id.
+    pub(crate) fn name_of_public(&self, public_id: u64) -> Option<&str> {
+        let name = self.name_of(self.id_of_public(public_id))?;
+        (self.topics.get(name)?.public_id() == public_id).then_some(name)
+    }
+
+    /// The id of the topic, also a deleted one, that clients know by this id.
+    pub(crate) fn id_of_public(&self, public_id: u64) -> u64 {
+        let renamed = self.renamed.get_or_init(|| {
+            self.with_deleted().filter_map(|(_, it)| Some((it.renamed_at?, it.id))).collect()
+        });
+        renamed.get(&public_id).copied().unwrap_or(public_id)
+    }
+
+    /// The id by which clients know the topic with this id, also a deleted one.
+    pub(crate) fn public_id_of(&self, id: u64) -> u64 {
+        let living = self.name_of(id).and_then(|name| self.topics.get(name));
+        living.or_else(|| Some(&self.deleted.get(&id)?.topic)).map_or(id, Topic::public_id)
+    }
+
+    /// Whether a topic with this name was deleted at this offset or later, and can be brought back.
+    pub(crate) fn has_deleted_since(&self, name: &str, at: u64) -> bool {
+        self.deleted.values().any(|it| it.deleted_at >= at && it.name == name)
+    }
+
+    /// Whether the topic has never had a record, and has no settings of its own.
+    pub(super) fn is_unused(&self, topic: &Topic) -> bool {
+        let mut partitions = topic.partition_ids().filter_map(|id| self.partitions.get(&id));
+        partitions.all(|it| it.end == 0) && !topic.settings.has_own()
     }
 
     pub(crate) fn stamp(&self) -> Stamp {
@@ -266,8 +308,9 @@ impl Topics {
     ) -> Verdict {
         self.check_new(&name, partitions)?;
         self.forget_names();
+        let (undeleted_at, renamed_at) = (None, None);
         let topic =
-            Topic { id: at, partitions: 0, settings, configured_at: at, undeleted_at: None };
+            Topic { id: at, partitions: 0, settings, configured_at: at, undeleted_at, renamed_at };
         self.topics.insert(name.clone(), topic);
         self.grow(&name, partitions)
     }
@@ -321,9 +364,12 @@ impl Topics {
         self.check_room((partitions - present.map_or(0, |it| it.partitions)).max(0))
     }
 
-    pub(super) fn undelete(&mut self, at: u64, id: u64, name: String) {
+    pub(super) fn undelete(&mut self, at: u64, id: u64, name: String, version: u8) {
         self.forget_names();
-        if let Some(Deleted { topic, .. }) = self.deleted.remove(&id) {
+        if let Some(Deleted { mut topic, name: old_name, .. }) = self.deleted.remove(&id) {
+            if version > 3 && name != old_name {
+                topic.renamed_at = Some(at);
+            }
             self.topics.insert(name, Topic { configured_at: at, undeleted_at: Some(at), ..topic });
         }
     }

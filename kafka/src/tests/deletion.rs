@@ -74,12 +74,44 @@ fn a_taken_name_is_replaced_only_on_request_and_while_no_group_reads_it() {
     let mut machine = Machine::new();
     let deletion = machine.delete("t");
     let new = machine.all([create("t", 1, "")]);
+    machine.fill("t", 10);
     assert_eq!(machine.apply(undelete(deletion, "t", None)), Err(TopicAlreadyExists));
     machine.all([beat_with(heartbeat("a", 0))]);
     assert_eq!(machine.apply(undelete(deletion, "t", Some(new))), Err(NonEmptyGroup));
     machine.all([beat_with(heartbeat("a", -1)), undelete(deletion, "t", Some(new))]);
     assert_eq!(machine.state.topics.get("t").unwrap().partitions, 2);
     assert!(machine.state.topics.deleted().keys().eq([&new]));
+}
+
+#[test]
+fn an_unused_topic_gives_way_and_its_readers_cannot_commit_their_positions() {
+    for (version, words, gives_way) in [(4, "", true), (4, "retention.ms=5", false), (3, "", false)]
+    {
+        let mut machine = Machine::of_version(version);
+        machine.all([commit(who("", -1), 7)]);
+        let deletion = machine.delete("t");
+        machine.all([create("t", 1, words), join("a"), sync("a", 1), commit(who("a", 1), 0)]);
+        assert_eq!(machine.apply(undelete(deletion, "t", None)).is_ok(), gives_way);
+        if gives_way {
+            assert_eq!(machine.apply(commit(who("a", 1), 0)), Err(UnknownMemberId));
+            assert_eq!((machine.committed(), machine.state.topics.deleted().len()), (vec![7], 0));
+        }
+    }
+}
+
+#[test]
+fn only_a_new_name_brings_a_new_public_id() {
+    let mut machine = Machine::new();
+    let first = machine.delete("t");
+    machine.all([undelete(first, "t", None)]);
+    assert_eq!(machine.state.topics.name_of_public(first.id), Some("t"));
+    let second = machine.delete("t");
+    let renamed_at = machine.all([undelete(second, "u", None)]);
+    let third = machine.delete("u");
+    machine.all([undelete(third, "u", None)]);
+    let topics = &machine.state.topics;
+    assert_eq!([first.id, renamed_at].map(|id| topics.name_of_public(id)), [None, Some("u")]);
+    assert_eq!(topics.public_id_of(first.id), renamed_at);
 }
 
 #[test]

@@ -148,12 +148,23 @@ fn story_of_version_3() -> Vec<Command> {
 
 /// What version 4 adds.
 fn story_of_version_4() -> Vec<Command> {
+    let undelete = |at, name: &str| Command::UndeleteTopic {
+        deletion: Deletion { id: 5, at },
+        name: name.into(),
+        replaced: None,
+    };
     vec![
         Command::Switch,
         Command::SwitchTo4,
         Command::SwitchTo3,
         Command::SwitchTo4,
         create("t", 1, ""),
+        Command::DeleteTopic { name: "t".into(), id: 5 },
+        create("t", 1, ""),
+        join("a"),
+        undelete(6, "t"),
+        Command::DeleteTopic { name: "t".into(), id: 5 },
+        undelete(10, "other"),
     ]
 }
 
