@@ -75,7 +75,12 @@ class LogBase:
         return native
 
     def close(self) -> None:
-        """Closes its replicas of services, and the connections once no other object uses them."""
+        """Ends all waits of this log and of the objects made from it, and closes its services.
+
+        Those calls raise `Error`, as do later ones. An append that was in flight may have happened.
+        """
+        if native := self._native:
+            native.close()
         try:
             self._close_replicas()
         finally:

@@ -392,7 +392,7 @@ class Node:
 
     def __init__(self, path: Path, settings: Mapping[str, str] | None = None) -> None:
         self._native, log = _native.start_node(os.fspath(path), dict(settings or {})).wait()
-        self.log, self.aio, self.address = Log(log), aio.Log(log), self._native.address
+        self.log, self.aio, self.address = Log(log), aio.Log(log.share()), self._native.address
         _RUNNING.add(self)
 
     def __enter__(self) -> Node:
@@ -406,3 +406,5 @@ class Node:
         self.log._close_replicas()
         _RUNNING.discard(self)
         self._native.stop().wait()
+        self.log.close()
+        self.aio.close()

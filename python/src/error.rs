@@ -9,6 +9,8 @@ use loglog::{
 use loglog_archive::ArchiveError;
 use pyo3::prelude::*;
 
+use crate::closing::Access;
+
 /// An exception that can be made without the GIL.
 pub(crate) struct Failure {
     class: &'static str,
@@ -40,6 +42,16 @@ impl Failure {
     pub(crate) fn interrupted() -> Self {
         let message = "a signal handler has used this object while it waited: call it again";
         Self { is_retryable: true, may_have_happened: true, ..Self::new(message) }
+    }
+
+    pub(crate) fn closed(access: Access) -> Self {
+        match access {
+            Access::Reads => Self::new("the log is closed: connect again"),
+            Access::Writes => Self {
+                may_have_happened: true,
+                ..Self::new("the log was closed while this call waited: it may have happened")
+            },
+        }
     }
 
     fn retryable_if(is_retryable: bool, message: impl Display) -> Self {

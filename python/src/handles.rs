@@ -9,12 +9,13 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use crate::call::{Call, lock};
+use crate::closing::{Access, Closing};
 use crate::error::Failure;
 use crate::process::Owned;
 use crate::values::{Appended, Entry, Received, payload};
 
 /// A value that one call at a time may change, and a summary of it that is read without waiting.
-pub(crate) struct Exclusive<T, S = ()>(Owned<Arc<Guarded<T, S>>>);
+pub(crate) struct Exclusive<T, S = ()>(Owned<Arc<Guarded<T, S>>>, Closing);
 
 struct Guarded<T, S> {
     value: Mutex<T>,
@@ -32,18 +33,25 @@ impl<T, S> Guarded<T, S> {
 }
 
 impl<T, S: Copy> Exclusive<T, S> {
-    pub(crate) fn new(value: T, summarise: fn(&T) -> S) -> Self {
+    pub(crate) fn new(value: T, summarise: fn(&T) -> S, closing: Closing) -> Self {
         let summary = summarise(&value).into();
-        Self(Owned::new(Arc::new(Guarded { value: Mutex::new(value), summarise, summary })))
+        Self(
+            Owned::new(Arc::new(Guarded { value: Mutex::new(value), summarise, summary })),
+            closing,
+        )
     }
 
-    fn call<R, F>(&self, with: impl FnOnce(Arc<Guarded<T, S>>) -> F) -> PyResult<Call>
+    fn call<R, F>(
+        &self,
+        access: Access,
+        with: impl FnOnce(Arc<Guarded<T, S>>) -> F,
+    ) -> PyResult<Call>
     where
         R: for<'py> IntoPyObject<'py> + Send + 'static,
         F: Future<Output = Result<R, Failure>> + Send + 'static,
     {
         let shared = self.0.get()?;
-        Ok(Call::new(with(Arc::clone(shared))).locking(Arc::as_ptr(shared).addr()))
+        Ok(self.1.call(access, with(Arc::clone(shared)))?.locking(Arc::as_ptr(shared).addr()))
     }
 
     fn summary(&self) -> Result<S, Failure> {
@@ -89,8 +97,8 @@ impl Reader {
 }
 
 impl Entries {
-    pub(crate) fn new(reader: Reader) -> Self {
-        Self(Exclusive::new(reader, Reader::at))
+    pub(crate) fn new(reader: Reader, closing: Closing) -> Self {
+        Self(Exclusive::new(reader, Reader::at, closing))
     }
 }
 
@@ -110,36 +118,40 @@ impl Entries {
     }
 
     fn next(&self) -> PyResult<Call> {
-        self.0.call(|entries| async move { Ok(entries.lock().await.next().await?.map(Received)) })
+        self.0.call(Access::Reads, |entries| async move {
+            Ok(entries.lock().await.next().await?.map(Received))
+        })
     }
 }
 
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Pipeline(pub(crate) Owned<Arc<loglog::Pipeline>>);
+pub(crate) struct Pipeline(pub(crate) Owned<Arc<loglog::Pipeline>>, pub(crate) Closing);
 
 #[pymethods]
 impl Pipeline {
     fn append(&self, value: &Bound<'_, PyAny>) -> PyResult<Call> {
         let (pipeline, payload) = (Arc::clone(self.0.get()?), payload(value)?);
-        Ok(Call::new(
-            async move { Ok(Ticket(Owned::new(pipeline.append(payload).await?.shared()))) },
-        ))
+        let closing = self.1.clone();
+        // A full pipeline has earlier appends in flight, and its caller gets no other error for them.
+        self.1.call(Access::Writes, async move {
+            Ok(Ticket(Owned::new(pipeline.append(payload).await?.shared()), closing))
+        })
     }
 
     fn flush(&self) -> PyResult<Call> {
         let pipeline = Arc::clone(self.0.get()?);
-        Ok(Call::new(async move { Ok(pipeline.flush().await?) }))
+        Ok(self.1.wait(Access::Writes, async move { Ok(pipeline.flush().await?) }))
     }
 }
 
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Ticket(Owned<Shared<loglog::Ticket>>);
+pub(crate) struct Ticket(Owned<Shared<loglog::Ticket>>, Closing);
 
 #[pymethods]
 impl Ticket {
     fn result(&self) -> PyResult<Call> {
         let ticket = self.0.get()?.clone();
-        Ok(Call::new(async { Ok(Appended::from(ticket.await?)) }))
+        Ok(self.1.wait(Access::Writes, async { Ok(Appended::from(ticket.await?)) }))
     }
 }
 
@@ -154,7 +166,7 @@ impl Cursor {
 
     fn save(&self, entry: &Entry) -> PyResult<Call> {
         let entry = entry.place.clone();
-        self.0.call(|cursor| async move {
+        self.0.call(Access::Writes, |cursor| async move {
             cursor.lock().await.save(&entry).await.map_err(Failure::of_change)
         })
     }
@@ -171,7 +183,7 @@ impl Writer {
 
     fn append(&self, first: Option<u64>, last: u64, value: &Bound<'_, PyAny>) -> PyResult<Call> {
         let payload = payload(value)?;
-        self.0.call(|writer| async move {
+        self.0.call(Access::Writes, |writer| async move {
             let positions = first.unwrap_or(last)..=last;
             Ok(writer.lock().await.append_range(positions, payload).await?.map(Appended::from))
         })
@@ -192,21 +204,26 @@ impl Lease {
     }
 
     fn acquire(&self) -> PyResult<Call> {
-        self.0.call(|lease| async move { Ok(lease.lock().await.acquire().await?.get()) })
-    }
-
-    fn try_acquire(&self) -> PyResult<Call> {
         self.0.call(
-            |lease| async move { Ok(lease.lock().await.try_acquire().await?.map(Offset::get)) },
+            Access::Writes,
+            |lease| async move { Ok(lease.lock().await.acquire().await?.get()) },
         )
     }
 
+    fn try_acquire(&self) -> PyResult<Call> {
+        self.0.call(Access::Writes, |lease| async move {
+            Ok(lease.lock().await.try_acquire().await?.map(Offset::get))
+        })
+    }
+
     fn renew(&self) -> PyResult<Call> {
-        self.0.call(|lease| async move { Ok(lease.lock().await.renew().await?.map(Offset::get)) })
+        self.0.call(Access::Writes, |lease| async move {
+            Ok(lease.lock().await.renew().await?.map(Offset::get))
+        })
     }
 
     fn release(&self) -> PyResult<Call> {
-        self.0.call(|lease| async move {
+        self.0.call(Access::Writes, |lease| async move {
             let mut value = lease.lock().await;
             *lock(&lease.summary) = None;
             Ok(value.release().await?)

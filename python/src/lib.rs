@@ -8,6 +8,7 @@
 //! interpreter ends a daemon thread in it, which aborts the process.
 
 mod call;
+mod closing;
 mod digest;
 mod error;
 mod fork;

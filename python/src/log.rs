@@ -10,6 +10,7 @@ use loglog::{AppendOptions, Client, Length, MemoryLog, Offset, PipelineOptions, 
 use pyo3::prelude::*;
 
 use crate::call::{Call, duration, lock};
+use crate::closing::{Access, Closing};
 use crate::error::Failure;
 use crate::handles::{Cursor, Entries, Exclusive, Lease, Pipeline, Reader, Writer};
 use crate::process::Owned;
@@ -21,6 +22,7 @@ use crate::{service, store};
 pub(crate) struct Log {
     client: Owned<Client>,
     appends: PipelineOptions,
+    closing: Closing,
 }
 
 /// `Options` of `loglog/_service.py`.
@@ -47,13 +49,17 @@ pub(crate) fn connect(
         let builder =
             token_file.iter().try_fold(builder, |builder, file| builder.token_file(file))?;
         let client = loglog_archive::connect(builder, &endpoints).await?;
-        Ok(Log { client: Owned::new(client), appends })
+        Ok(Log { appends, ..Log::new(client) })
     }))
 }
 
 impl Log {
     fn new(client: Client) -> Self {
-        Self { client: Owned::new(client), appends: PipelineOptions::default() }
+        Self {
+            client: Owned::new(client),
+            appends: PipelineOptions::default(),
+            closing: Closing::new(),
+        }
     }
 
     fn reader(&self, service_entries: bool) -> PyResult<Client> {
@@ -61,12 +67,12 @@ impl Log {
         Ok(if service_entries { client.with_service_entries() } else { client.clone() })
     }
 
-    fn call<T, F>(&self, with: impl FnOnce(Client) -> F) -> PyResult<Call>
+    fn call<T, F>(&self, access: Access, with: impl FnOnce(Client) -> F) -> PyResult<Call>
     where
         T: for<'py> IntoPyObject<'py> + Send + 'static,
         F: Future<Output = Result<T, Failure>> + Send + 'static,
     {
-        Ok(Call::new(with(self.client.get()?.clone())))
+        self.closing.call(access, with(self.client.get()?.clone()))
     }
 }
 
@@ -76,15 +82,28 @@ impl Log {
         self.client.get().is_err()
     }
 
+    /// The same log on the same connections, which is closed separately.
+    fn share(&self) -> PyResult<Self> {
+        Ok(Self { appends: self.appends, ..Self::new(self.client.get()?.clone()) })
+    }
+
+    fn close(&self) {
+        self.closing.close();
+    }
+
     fn append(&self, value: &Bound<'_, PyAny>, expect_end: Option<u64>) -> PyResult<Call> {
         let (payload, plain) = (payload(value)?, AppendOptions::default());
         let options = expect_end.map_or(plain, |end| plain.expect_end(Offset::new(end)));
-        self.call(|log| async move { Ok(Appended::from(log.append_with(payload, options).await?)) })
+        self.call(Access::Writes, |log| async move {
+            Ok(Appended::from(log.append_with(payload, options).await?))
+        })
     }
 
     fn pipeline(&self) -> PyResult<Call> {
-        let options = self.appends;
-        self.call(|log| async move { Ok(Pipeline(Owned::new(Arc::new(log.pipeline(options))))) })
+        let (options, closing) = (self.appends, self.closing.clone());
+        self.call(Access::Reads, |log| async move {
+            Ok(Pipeline(Owned::new(Arc::new(log.pipeline(options))), closing))
+        })
     }
 
     fn read(
@@ -97,12 +116,13 @@ impl Log {
             start.map(Offset::new).map_or(Unbounded, Included),
             end.map(Offset::new).map_or(Unbounded, Excluded),
         );
-        Ok(Entries::new(Reader::Range(self.reader(service_entries)?.entries(range))))
+        let reader = Reader::Range(self.reader(service_entries)?.entries(range));
+        Ok(Entries::new(reader, self.closing.clone()))
     }
 
     fn follow(&self, start: Option<u64>, service_entries: bool) -> PyResult<Entries> {
         let log = self.reader(service_entries)?;
-        Ok(Entries::new(match start {
+        let reader = match start {
             Some(start) => Reader::Follow(log.follow(Offset::new(start))),
             None => Reader::Starting(Box::pin(async move {
                 loop {
@@ -113,11 +133,14 @@ impl Log {
                     }
                 }
             })),
-        }))
+        };
+        Ok(Entries::new(reader, self.closing.clone()))
     }
 
     fn replica(&self, snapshot: Option<PathBuf>, at: u64) -> PyResult<Call> {
-        self.call(|log| Replica::restore(log, snapshot, Offset::new(at)))
+        self.call(Access::Reads, |log| {
+            Replica::restore(log, snapshot, Offset::new(at), self.closing.clone())
+        })
     }
 
     fn replicated(
@@ -134,32 +157,35 @@ impl Log {
             .timeout(options.timeout.map(duration).transpose()?)
             .must_exist(options.must_exist)
             .read_only(options.read_only);
-        self.call(|log| service::open(log, name, kind, first, options))
+        self.call(Access::Writes, |log| {
+            service::open(log, name, kind, first, options, self.closing.clone())
+        })
     }
 
     fn ends(&self) -> PyResult<Call> {
-        self.call(
-            |log| async move { Ok(log.ends().await.map(|it| (it.start.get(), it.end.get()))?) },
-        )
+        self.call(Access::Reads, |log| async move {
+            Ok(log.ends().await.map(|it| (it.start.get(), it.end.get()))?)
+        })
     }
 
     fn tail_start(&self, count: u64) -> PyResult<Call> {
-        self.call(|log| async move { Ok(log.tail_start(count).await?.get()) })
+        self.call(Access::Reads, |log| async move { Ok(log.tail_start(count).await?.get()) })
     }
 
     fn offset_at(&self, seconds: f64) -> PyResult<Call> {
         let time = UNIX_EPOCH + duration(seconds.max(0.0))?;
-        self.call(|log| async move { Ok(log.offset_at(time).await?.get()) })
+        self.call(Access::Reads, |log| async move { Ok(log.offset_at(time).await?.get()) })
     }
 
     fn trim(&self, before: u64) -> PyResult<Call> {
-        self.call(|log| async move {
+        self.call(Access::Writes, |log| async move {
             Ok(log.trim(Offset::new(before)).await.map_err(Failure::of_change)?.start)
         })
     }
 
     fn cursor(&self, name: String, start: Option<u64>) -> PyResult<Call> {
-        self.call(|log| async move {
+        let closing = self.closing.clone();
+        self.call(Access::Writes, |log| async move {
             let cursor = match start.map(Offset::new) {
                 None => log.cursor(&name).await?,
                 Some(_) if log.find_cursor(&name).await?.is_some() => log.cursor(&name).await?,
@@ -171,26 +197,30 @@ impl Log {
                     log.cursor_or(&name, start).await.map_err(Failure::of_change)?
                 }
             };
-            Ok(Cursor(Exclusive::new(cursor, loglog::Cursor::at)))
+            Ok(Cursor(Exclusive::new(cursor, loglog::Cursor::at, closing)))
         })
     }
 
     fn writer(&self, name: String) -> PyResult<Call> {
-        self.call(|log| async move {
-            Ok(Writer(Exclusive::new(log.writer(&name).await?, loglog::NamedWriter::last)))
+        let closing = self.closing.clone();
+        self.call(Access::Writes, |log| async move {
+            Ok(Writer(Exclusive::new(log.writer(&name).await?, loglog::NamedWriter::last, closing)))
         })
     }
 
     fn release(&self, name: String) -> PyResult<Call> {
-        self.call(|log| async move { log.release(&name).await.map_err(Failure::of_change) })
+        self.call(Access::Writes, |log| async move {
+            log.release(&name).await.map_err(Failure::of_change)
+        })
     }
 
     fn lease(&self, name: String, seconds: f64) -> PyResult<Call> {
-        let time = duration(seconds)?;
-        self.call(|log| async move {
+        let (time, closing) = (duration(seconds)?, self.closing.clone());
+        self.call(Access::Reads, |log| async move {
             Ok(Lease(Exclusive::new(
                 loglog::Lease::open(log, name, time).await?,
                 loglog::Lease::held_until,
+                closing,
             )))
         })
     }

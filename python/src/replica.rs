@@ -15,6 +15,7 @@ use pyo3::prelude::*;
 use tokio::sync::{OwnedMutexGuard, watch};
 
 use crate::call::{Call, lock};
+use crate::closing::{Access, Closing};
 use crate::error::Failure;
 use crate::process::Owned;
 use crate::values::{Received, payload};
@@ -70,6 +71,8 @@ pub(crate) struct Replica {
     replica: Owned<Arc<tokio::sync::Mutex<Open>>>,
     entries: Owned<Arc<Mutex<VecDeque<Entry>>>>,
     is_closed: Owned<watch::Sender<bool>>,
+    /// Of its log.
+    closing: Closing,
 }
 
 fn closed() -> Failure {
@@ -82,6 +85,7 @@ impl Replica {
         log: Client,
         snapshot: Option<PathBuf>,
         from: Offset,
+        closing: Closing,
     ) -> Result<(Self, u64, Option<Vec<u8>>), Failure> {
         let options = ReplicaOptions { snapshot, from, ..ReplicaOptions::default() };
         let replica = loglog::Replica::restore(log, ReplicaInbox::default(), options).await?;
@@ -90,7 +94,22 @@ impl Replica {
         let at = replica.at().get();
         let replica = Owned::new(Arc::new(tokio::sync::Mutex::new(Some(replica))));
         let is_closed = Owned::new(watch::Sender::new(false));
-        Ok((Self { replica, entries, is_closed }, at, state))
+        Ok((Self { replica, entries, is_closed, closing }, at, state))
+    }
+
+    /// A call that needs the log, and so ends when that is closed.
+    fn read<T, F>(
+        &self,
+        with: impl FnOnce(OwnedMutexGuard<Open>) -> F + Send + 'static,
+    ) -> PyResult<Call>
+    where
+        T: for<'py> IntoPyObject<'py> + Send + 'static,
+        F: Future<Output = Result<T, Failure>> + Send + 'static,
+    {
+        let replica = Arc::clone(self.replica.get()?);
+        let address = Arc::as_ptr(&replica).addr();
+        let reading = async move { with(replica.lock_owned().await).await };
+        Ok(self.closing.call(Access::Reads, reading)?.locking(address))
     }
 
     fn call<T, F>(
@@ -116,7 +135,7 @@ impl Replica {
 
     /// Fills the queue. Returns the offset that the queue reaches, and the log's end.
     fn fetch(&self) -> PyResult<Call> {
-        self.call(|mut open| async move {
+        self.read(|mut open| async move {
             let replica = open.as_mut().ok_or_else(closed)?;
             let end = replica.catch_up_until(ReplicaInbox::is_full).await?;
             Ok((replica.at().get(), end.get()))
@@ -125,7 +144,7 @@ impl Replica {
 
     /// Waits for one entry, and queues it.
     fn fetch_next(&self) -> PyResult<Call> {
-        self.call(|mut open| async move {
+        self.read(|mut open| async move {
             open.as_mut().ok_or_else(closed)?.next().await?;
             Ok(())
         })

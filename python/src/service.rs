@@ -11,6 +11,7 @@ use pyo3::prelude::*;
 use pyo3::types::{PyBytes, PyString};
 
 use crate::call::{Call, lock};
+use crate::closing::{Access, Closing};
 use crate::digest::Digest;
 use crate::error::Failure;
 use crate::message_pack;
@@ -21,7 +22,7 @@ use crate::values::payload;
 type Output = Py<PyAny>;
 
 #[pyclass(frozen, module = "loglog._native")]
-pub(crate) struct Link(Owned<untyped::Link<Output>>);
+pub(crate) struct Link(Owned<untyped::Link<Output>>, Closing);
 
 #[pyclass(frozen, module = "loglog._native")]
 pub(crate) struct Feed(Owned<Arc<tokio::sync::Mutex<Option<untyped::Feed<Output>>>>>);
@@ -44,9 +45,10 @@ pub(crate) async fn open(
     kind: (u32, Kind),
     first: SavedState,
     options: ServiceOptions,
+    closing: Closing,
 ) -> Result<(Link, Feed), Failure> {
     let (link, feed) = untyped::Link::open(&log, &name, kind, first, options).await?;
-    Ok((Link(Owned::new(link)), Feed(Owned::new(Arc::new(Some(feed).into())))))
+    Ok((Link(Owned::new(link), closing), Feed(Owned::new(Arc::new(Some(feed).into())))))
 }
 
 /// A plain value as MessagePack.
@@ -74,8 +76,10 @@ impl Link {
 
 #[pymethods]
 impl Link {
+    /// The log closes a replica only once that is ready, so this call must notice it by itself.
     fn ready(&self) -> PyResult<Call> {
-        self.call(|link| async move { link.ready().await })
+        let link = self.0.get()?.clone();
+        self.1.call(Access::Reads, async move { Ok(link.ready().await?) })
     }
 
     fn propose(&self, command: &Bound<'_, PyAny>, id: Option<String>) -> PyResult<Call> {

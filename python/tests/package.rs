@@ -19,6 +19,11 @@ fn values_positions_and_replicas_work() {
 }
 
 #[test]
+fn closing_a_log_ends_every_wait() {
+    run("tests/test_closing.py");
+}
+
+#[test]
 fn replicated_services_work() {
     run("tests/test_service.py");
 }
