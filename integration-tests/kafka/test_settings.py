@@ -125,18 +125,17 @@ class QuickSettings(Case):
         self.cluster.loglog("topics", "set", "t", f"{TIER}=false", cure)
 
     def test_keep_deletes_no_records_and_status_names_a_topic_without_a_limit(self) -> None:
-        small = ["segment.bytes_max=64 KiB", "debug.cleaner_unit=65536"]
-        self.start(Daemons(1, [*small, "keep.bytes_max=256 KiB"]))
-        self.user.write("customers", ["ann", "bob"])
-        self.user.create("clicks", retention_ms=WEEK)
-        written = int(self.cluster.loglog("end").stdout)
-
-        def has_trimmed() -> bool:
-            self.cluster.loglog("append", "--quiet", input=f"{'x' * 30_000}\n" * 4)
-            return json.loads(self.cluster.loglog("status", "--json").stdout)["start"] > written
-
-        until("a trim behind the records", has_trimmed, pause=0.2)
-        self.assertEqual(self.user.read("customers"), {0: "ann", 1: "bob"})
+        self.start(Daemons(1, ["segment.bytes_max=64 KiB", "keep.bytes_max=256 KiB"]))
+        # A copy of so much would free nothing, so the nodes' retention waits for these records.
+        customers = {it: f"{it:030000}" for it in range(40)}
+        self.user.write("customers", customers.values(), batch_num_messages=1)
+        self.user.create("clicks", retention_bytes=1)
+        self.cluster.loglog("append", "--quiet", input=f"{'x' * 30_000}\n" * 10)
+        # Each shows that the gateway has enforced the limits of all topics once more.
+        for offset in 1, 3:
+            self.user.write("clicks", ["one", "two"], batch_num_messages=1)
+            until("retention", lambda it=offset: self.user.bounds("clicks")[0] == it, pause=0.3)
+        self.assertTrue(self.user.read("customers") == customers, "records are lost")
 
         def said(*command: str) -> str:
             return self.cluster.loglog(*command, check=False).stderr

@@ -99,6 +99,22 @@ class Tier(Archived):
         self.assertGreater(node_metric(self.cluster, "start_offset"), 4_000_000)
         self.assertEqual(self.described("recent")["archived_bytes"], 0)
 
+    def test_turning_the_tier_off_deletes_no_records(self):
+        self.begin("segment.bytes_max=256 KiB", "archive.serve=true")
+        self.fill(400, 20_000)
+        off = "remote.storage.enable=false", "remote.log.delete.on.disable=true"
+        self.cluster.loglog("topics", "set", "clicks", *off)
+        self.user.create("busy", retention_bytes=1)
+        end = int(self.cluster.loglog("end").stdout)
+
+        def has_turned_over():
+            self.user.write("busy", [value(0, 100_000)] * 20, batch_num_messages=1)
+            return node_metric(self.cluster, "start_offset") > end
+
+        until("a trim of all that was written", has_turned_over)
+        self.assert_all_records()
+        await_well(self.cluster)
+
     def test_the_pages_search_finds_records_in_the_archive_and_on_the_nodes(self):
         self.begin("segment.bytes_max=256 KiB", "archive.serve=true")
         self.fill(400, 20_000)
@@ -170,7 +186,7 @@ class Tier(Archived):
         self.assert_all_records()
 
     def test_setup_turns_the_tier_on(self):
-        self.begin()
+        self.begin("archive.serve=true")
         folder = Path(self.enterContext(tempfile.TemporaryDirectory())) / "cluster"
         flags = [
             "--kafka",
