@@ -29,7 +29,7 @@ pub mod view;
 pub use admin::health::Health;
 pub use connection::local_port::{LocalChannels, LocalPort};
 pub use loglog_ingress::AUDIT_TAG;
-pub use loglog_ingress::hosts::HostPattern;
+pub use loglog_ingress::hosts::{HostPattern, Hosts};
 pub use loglog_runtime::thread::start_system;
 pub use node::{Node, NodeError, NodeOptions};
 pub use parts::{Host, Part};

@@ -1,15 +1,14 @@
 //! Who a caller is and what it may do, by a gateway's certificates and access file.
 
-use std::collections::HashMap;
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::path::Path;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::SystemTime;
 
 use loglog_client::Client;
 use loglog_ingress::audit::{Asker, Refusals};
-use loglog_ingress::hosts::{self, HostPattern};
+use loglog_ingress::hosts::{Hosts, is_for_monitoring};
 use loglog_ingress::permissions::Permissions;
 use loglog_ingress::rights::{AccessFile, Rights};
 use loglog_ingress::scram::{Mechanism, Verifier};
@@ -23,7 +22,7 @@ use slog::{Discard, Logger, o};
 use tokio::time::sleep;
 
 use crate::members::{Holder, Members};
-use crate::shell::setting::{ACCESS_FILE, ALLOW_HOSTS, OPEN};
+use crate::shell::setting::{ACCESS_FILE, ALLOW_HOSTS};
 
 pub struct Gate {
     tls: Option<CredentialsDir>,
@@ -31,9 +30,7 @@ pub struct Gate {
     /// Why newer files are not used.
     file_error: Mutex<Option<FileError>>,
     members: Members,
-    /// The clients that have logged in by a password, and have had one ever since.
-    logins: Mutex<HashMap<String, Arc<()>>>,
-    hosts: Vec<HostPattern>,
+    hosts: Hosts,
     /// Whether the operator has allowed other machines without TLS.
     is_open: bool,
     refusals: Refusals,
@@ -42,10 +39,10 @@ pub struct Gate {
 /// What a caller has shown beside a certificate.
 pub enum Secret {
     Token(String),
-    /// It has proven that it knew a password. As in Kafka, the login outlasts a change of that.
+    /// It has proven that it knows a password. The login ends when that leaves the access file.
     Password {
         client: String,
-        login: Weak<()>,
+        proven: Verifier,
     },
 }
 
@@ -63,8 +60,7 @@ impl Gate {
             rights: access_file.map(|it| Watched::open(it, &[], AccessFile::read)).transpose()?,
             file_error: Mutex::default(),
             members: Members::default(),
-            logins: Mutex::default(),
-            hosts: Vec::new(),
+            hosts: Hosts::default(),
             is_open: false,
             refusals: Refusals::new(&Logger::root(Discard, o!())),
         };
@@ -76,7 +72,7 @@ impl Gate {
 
     /// Sets what [`Self::check_host`] allows.
     #[must_use]
-    pub fn with_hosts(self, hosts: Vec<HostPattern>, is_open: bool) -> Self {
+    pub fn with_hosts(self, hosts: Hosts, is_open: bool) -> Self {
         Self { hosts, is_open, ..self }
     }
 
@@ -116,8 +112,9 @@ impl Gate {
         let file = self.access_file();
         let name = match (secret, &file) {
             (Some(Secret::Token(token)), Some(file)) => file.holder_of(token)?,
-            (Some(Secret::Password { client, login }), Some(file)) => {
-                (login.strong_count() > 0 && file.has_password(client)).then_some(&**client)?
+            (Some(Secret::Password { client, proven }), Some(file)) => {
+                let mut verifiers = file.verifiers(client, proven.mechanism);
+                verifiers.any(|it| it == proven).then_some(&**client)?
             }
             _ => return self.certified(certificate?, file.as_deref()),
         };
@@ -158,26 +155,23 @@ impl Gate {
 
     /// The secret of a client that has proven a password. `None` if it has lost that meanwhile.
     pub fn log_in(&self, client: &str, proven: &Verifier) -> Option<Secret> {
-        // The lock comes first, so that a reload either is seen here, or sees this login.
-        let mut logins = self.logins.lock();
-        self.verifiers(client, proven.mechanism).contains(proven).then(|| {
-            let login = Arc::downgrade(logins.entry(client.to_owned()).or_default());
-            Secret::Password { client: client.to_owned(), login }
-        })
+        let is_present = self.verifiers(client, proven.mechanism).contains(proven);
+        is_present.then(|| Secret::Password { client: client.to_owned(), proven: proven.clone() })
     }
 
     /// Checks the header `Host` of a request. Where callers must say who they are, a foreign page
-    /// gains nothing by its name, so there only a list of hosts refuses it.
+    /// gains nothing by its name, so there only a list of hosts refuses it. Health and metrics
+    /// answer under any name, unless the gateway is for its own machine alone.
     ///
     /// # Errors
     /// What to tell the caller.
-    pub fn check_host(&self, host: Option<impl AsRef<[u8]>>) -> Result<(), String> {
-        let is_exempt = match self.hosts.is_empty() {
-            true => self.is_open || !self.admits_all(),
-            // Some load balancers send no host in their checks, but every browser does.
-            false => host.is_none(),
+    pub fn check_host(&self, host: Option<impl AsRef<[u8]>>, path: &str) -> Result<(), String> {
+        let is_exempt = if is_for_monitoring(path) {
+            self.is_open || !self.admits_all()
+        } else {
+            self.hosts.listed.is_empty() && !self.admits_all()
         };
-        if is_exempt || hosts::is_allowed(host, &self.hosts) {
+        if is_exempt || self.hosts.allow(host) {
             return Ok(());
         }
         Err(format!("use an IP address or localhost, or allow this host with {ALLOW_HOSTS}"))
@@ -219,15 +213,6 @@ impl Gate {
         ))
     }
 
-    fn warning_of_hosts(&self) -> Option<String> {
-        (self.is_open && self.admits_all() && self.hosts.is_empty()).then(|| {
-            format!(
-                "with {OPEN} alone, any web page can use this gateway through a browser that \
-                 reaches it: name its hosts with {ALLOW_HOSTS}, or only localhost"
-            )
-        })
-    }
-
     fn warning_of_names(&self) -> Option<String> {
         Some(format!(
             "'{}' reaches all streams and topics, since `names` in the access file is only for \
@@ -242,7 +227,7 @@ impl Gate {
         let mut told = Vec::new();
         loop {
             let mut troubles: Vec<_> = self.troubles().iter().map(Trouble::to_string).collect();
-            troubles.extend(self.warning_of_names().into_iter().chain(self.warning_of_hosts()));
+            troubles.extend(self.warning_of_names());
             troubles.iter().filter(|it| !told.contains(*it)).for_each(|why| tell(why));
             told = troubles;
             sleep(LOOK_INTERVAL).await;
@@ -261,9 +246,6 @@ impl Gate {
         let tls_error = tls.and_then(|it| it.reload(|new| self.check(new)).err());
         let rights_error = rights.and_then(|it| it.reload(|_| Ok(())).err());
         *self.file_error.lock() = tls_error.or(rights_error);
-        if let Some(file) = rights.map(Watched::current) {
-            self.logins.lock().retain(|client, _| file.has_password(client));
-        }
     }
 
     /// Why the files need attention.
@@ -285,6 +267,14 @@ impl Gate {
             let cure = "remove one of them, or make the new one with `loglog certs scram --keep`";
             Trouble::warning("password_ignored", "gateway", problem, cure)
         });
-        ending.into_iter().chain(unusable).chain(ignored).collect()
+        let skipped = self.access_file().and_then(|it| it.malformed_key()).map(|line| {
+            let problem = format!(
+                "the set of keys in line {line} of the access file has a malformed key, whose \
+                 tokens are refused"
+            );
+            let cure = "copy the set from the login service again, or remove that key";
+            Trouble::warning("key_ignored", "gateway", problem, cure)
+        });
+        ending.into_iter().chain(unusable).chain(ignored).chain(skipped).collect()
     }
 }

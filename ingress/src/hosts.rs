@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 use std::str::FromStr;
 
-/// A host, or with `*.` all names below one. It is kept in small letters.
+/// A host, or with `*.` all names below one, or with `*` all names. It is kept in small letters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HostPattern(String);
 
@@ -21,7 +21,7 @@ impl FromStr for HostPattern {
             !label.is_empty()
                 && label.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it))
         };
-        if name.split('.').all(is_label) || host.parse::<IpAddr>().is_ok() {
+        if host == "*" || name.split('.').all(is_label) || host.parse::<IpAddr>().is_ok() {
             return Ok(Self(host.to_ascii_lowercase()));
         }
         Err(if text.contains('/') {
@@ -59,14 +59,31 @@ pub fn without_port(authority: &str) -> Option<&str> {
     }
 }
 
-/// Whether the header `host` has a literal address, `localhost`, or one of the `listed` names.
-pub fn is_allowed(host: Option<impl AsRef<[u8]>>, listed: &[HostPattern]) -> bool {
-    let name = host.as_ref().and_then(|it| without_port(str::from_utf8(it.as_ref()).ok()?));
-    name.is_some_and(|name| {
-        name.eq_ignore_ascii_case("localhost")
-            || name.parse::<IpAddr>().is_ok()
-            || listed.iter().any(|it| it.covers(name))
-    })
+/// The names under which a port answers, beside literal addresses and `localhost`.
+#[derive(Clone, Debug, Default)]
+pub struct Hosts {
+    /// The operator's list.
+    pub listed: Vec<HostPattern>,
+    /// The hosts that the node or the gateway tells its clients.
+    pub advertised: Vec<HostPattern>,
+}
+
+impl Hosts {
+    /// Whether a request with this header `Host` passes. Every browser sends the header, and some
+    /// load balancers leave it out.
+    pub fn allow(&self, host: Option<impl AsRef<[u8]>>) -> bool {
+        let Some(host) = host else { return true };
+        str::from_utf8(host.as_ref()).ok().and_then(without_port).is_some_and(|name| {
+            name.eq_ignore_ascii_case("localhost")
+                || name.parse::<IpAddr>().is_ok()
+                || self.listed.iter().chain(&self.advertised).any(|it| it.covers(name))
+        })
+    }
+}
+
+/// Whether monitoring asks for this path. It often uses names that the node does not know.
+pub fn is_for_monitoring(path: &str) -> bool {
+    matches!(path, "/health/live" | "/health/ready" | "/metrics")
 }
 
 #[cfg(test)]
@@ -75,16 +92,18 @@ mod tests {
 
     #[test]
     fn addresses_and_listed_names_are_allowed_at_any_port() {
-        let listed = ["Node-1:4437", "*.example.com", "::1"].map(|it| it.parse().unwrap());
+        let listed = ["*.example.com", "::1"].map(|it| it.parse().unwrap()).into();
+        let hosts = Hosts { listed, advertised: vec!["Node-1:4437".parse().unwrap()] };
         for good in
             ["node-1", "NODE-1.:80", "a.b.example.com:1", "10.0.0.7", "[::2]:1", "localhost"]
         {
-            assert!(is_allowed(Some(good), &listed), "{good}");
+            assert!(hosts.allow(Some(good)), "{good}");
         }
         for bad in ["node-10", "node-1.page.test", "example.com", "myexample.com", "node-1:x", ""] {
-            assert!(!is_allowed(Some(bad), &listed), "{bad}");
+            assert!(!hosts.allow(Some(bad)), "{bad}");
         }
-        assert!(!is_allowed(None::<&str>, &listed));
+        assert!(hosts.allow(None::<&str>));
+        assert!(Hosts { listed: vec!["*".parse().unwrap()], ..hosts }.allow(Some("page.test")));
     }
 
     #[test]
@@ -93,7 +112,6 @@ mod tests {
             ("http://node-1", "scheme"),
             ("node-1,node-2", "of its own"),
             ("bücher.example", "ASCII"),
-            ("*", "*.example.com"),
             ("node-*", "*.example.com"),
             (".example.com", "*.example.com"),
             ("", "like log.example.com"),

@@ -40,6 +40,14 @@ pub struct JwtKey {
     pub bytes: Arc<[u8]>,
 }
 
+/// The usable keys in one text.
+#[derive(Debug)]
+pub(crate) struct KeySet {
+    pub(crate) keys: Vec<JwtKey>,
+    /// Whether a key is left out that is meant for signatures, and cannot be read.
+    pub(crate) has_malformed: bool,
+}
+
 impl fmt::Debug for JwtKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.kind.fmt(f)
@@ -59,13 +67,14 @@ impl JwtKey {
 
     /// The keys in a text: one in PEM, a certificate, a JWK, or the set of keys or certificates
     /// that a login service publishes. Of a certificate only the key counts.
-    pub(crate) fn public(text: &str) -> Result<Vec<Self>, &'static str> {
+    pub(crate) fn public(text: &str) -> Result<KeySet, &'static str> {
+        let one = |key| KeySet { keys: vec![key], has_malformed: false };
         if !text.trim_start().starts_with('{') {
-            return Ok(vec![Self::of_pem(text)?]);
+            return Self::of_pem(text).map(one);
         }
         let json: Value = serde_json::from_str(text).or(Err(NO_JSON))?;
         if json.get("kty").is_some() {
-            return Ok(vec![Self::of_jwk(&json)?]);
+            return Self::of_jwk(&json).map(one);
         }
         let each: Vec<_> = match (json["keys"].as_array(), json.as_object()) {
             (Some(set), _) => set.iter().map(Self::of_jwk).collect(),
@@ -74,9 +83,17 @@ impl JwtKey {
                 texts.map(|it| Self::of_pem(it.as_str().ok_or(NO_KEY)?)).collect()
             }
         };
-        // A set may also have keys for encryption, or for other algorithms.
-        let usable = each.into_iter().filter(|it| *it != Err(UNSUPPORTED));
-        Some(usable.collect::<Result<Vec<_>, _>>()?).filter(|it| !it.is_empty()).ok_or(UNSUPPORTED)
+        if each.contains(&Err(PRIVATE)) {
+            return Err(PRIVATE);
+        }
+        // By RFC 7517, section 5, no key spoils a set: neither one for encryption or for another
+        // algorithm, nor a malformed one.
+        let mistake = each.iter().filter_map(|it| it.clone().err()).find(|it| *it != UNSUPPORTED);
+        let keys: Vec<_> = each.into_iter().flatten().collect();
+        if keys.is_empty() {
+            return Err(mistake.unwrap_or(UNSUPPORTED));
+        }
+        Ok(KeySet { keys, has_malformed: mistake.is_some() })
     }
 
     fn of_pem(pem: &str) -> Result<Self, &'static str> {
@@ -174,7 +191,7 @@ mod tests {
         let n = BASE64_URL_SAFE_NO_PAD.encode(modulus);
         let keys = JwtKey::public(&json!({ "kty": "RSA", "n": n, "e": "AQAB" }).to_string());
         let der = [&[0x30, 0x82, 1, 10, 2, 0x82, 1, 1, 0][..], &modulus, &[2, 3, 1, 0, 1]].concat();
-        assert_eq!(*keys.unwrap()[0].bytes, *der);
+        assert_eq!(*keys.unwrap().keys[0].bytes, *der);
     }
 
     #[test]
@@ -186,7 +203,8 @@ mod tests {
         ];
         assert_eq!(cure(&json!({ "keys": others }).to_string()), UNSUPPORTED);
         let set = json!({ "keys": [others[0], { "kty": "OKP", "crv": "Ed25519", "x": x }] });
-        let keys = JwtKey::public(&set.to_string()).unwrap();
+        let KeySet { keys, has_malformed } = JwtKey::public(&set.to_string()).unwrap();
+        assert!(!has_malformed);
         assert_eq!(keys, [JwtKey { kind: KeyKind::Ed25519, bytes: [7; 32].into() }]);
     }
 

@@ -37,7 +37,7 @@ pub struct Permissions {
 }
 
 impl Kind {
-    const ALL: [Self; 4] = [Self::Topic, Self::Group, Self::Transaction, Self::Stream];
+    pub(crate) const ALL: [Self; 4] = [Self::Topic, Self::Group, Self::Transaction, Self::Stream];
 
     pub const fn name(self) -> &'static str {
         match self {

@@ -17,7 +17,7 @@ use toml::de::{DeTable, DeValue};
 
 use crate::issuer::Issuer;
 use crate::jwt_key::JwtKey;
-use crate::permissions::{Grant, Permissions};
+use crate::permissions::{Grant, Kind, Permissions};
 use crate::scram::{Mechanism, Verifier};
 
 /// Limits an access file, which then has room for 100,000 clients with tokens.
@@ -49,6 +49,7 @@ pub struct AccessFile {
     digest: u64,
     seemingly_limited: Option<String>,
     ignored_password: Option<usize>,
+    malformed_key: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -59,6 +60,8 @@ struct Client {
     verifiers: Vec<Verifier>,
     /// The byte at which a verifier begins that does not, and so cannot be used.
     ignored_verifier_at: Option<usize>,
+    /// The byte at which a set of keys begins that has a malformed one.
+    malformed_key_at: Option<usize>,
     /// For the tokens that it signs for its own users.
     issuer: Option<Box<Issuer>>,
     /// Its writers and cursors, beside the one of its own name.
@@ -224,6 +227,18 @@ const EXPECTED: &str = "not as expected: [client], then may = [\"read\"] or list
     [\"stream:NAME\"], and perhaps token, scram, names, jwt_secret, jwt_public_key, jwt_audience \
     and jwt_lifetime_max";
 const TWICE: &str = "this client or key is there twice: keep one, or write one list";
+const NO_LIMIT: &str = "`names` is for writers and cursors, and limits no stream, topic or group: \
+    replace `may` and `names` by lists such as read = [\"stream:PREFIX*\", \"topic:NAME\"]";
+
+/// Whether an item of `names` is written like the name of a stream, a topic, a group or a
+/// transactional id: as in a list of permissions, or as in a URL.
+fn is_name_at_gateway(text: &str) -> bool {
+    let text = text.trim().to_lowercase();
+    let in_list = text.split_once(':').map(|(kind, _)| kind.trim_end().trim_end_matches('s'));
+    let in_url =
+        text.trim_start_matches('/').strip_prefix("v1/").and_then(|it| it.split('/').next());
+    Kind::ALL.iter().any(|it| [in_list, in_url].contains(&Some(it.name())))
+}
 
 impl Client {
     /// Reads the keys of the table that begins at the byte `at`.
@@ -236,6 +251,7 @@ impl Client {
             tokens: Vec::new(),
             verifiers: Vec::new(),
             ignored_verifier_at: None,
+            malformed_key_at: None,
             issuer: signs.then(Box::default),
             names: Vec::new(),
         };
@@ -318,7 +334,14 @@ impl Client {
                     }
                 }
             }
-            ("names", _) => self.names.extend(texts(value)?.into_iter().map(|it| it.1.to_owned())),
+            ("names", _) => {
+                for (at, text) in texts(value)? {
+                    if is_name_at_gateway(text) {
+                        return Err((at, NO_LIMIT));
+                    }
+                    self.names.push(text.to_owned());
+                }
+            }
             ("jwt_secret", Some(issuer)) => {
                 for (at, text) in one_or_more(value)? {
                     issuer.keys.push(JwtKey::secret(text).map_err(|why| (at, why))?);
@@ -326,7 +349,11 @@ impl Client {
             }
             ("jwt_public_key", Some(issuer)) => {
                 for (at, text) in one_or_more(value)? {
-                    issuer.keys.extend(JwtKey::public(text).map_err(|why| (at, why))?);
+                    let set = JwtKey::public(text).map_err(|why| (at, why))?;
+                    issuer.keys.extend(set.keys);
+                    if set.has_malformed {
+                        self.malformed_key_at.get_or_insert(at);
+                    }
                 }
             }
             ("jwt_audience", Some(issuer)) => {
@@ -466,11 +493,13 @@ impl AccessFile {
         let each = || clients.iter();
         let holders = each().flat_map(|(name, it)| it.tokens.iter().map(|it| (*it, name.clone())));
         let ignored_at = each().filter_map(|(_, it)| it.ignored_verifier_at).min();
+        let malformed_at = each().filter_map(|(_, it)| it.malformed_key_at).min();
         Ok(Self {
             holders: holders.collect(),
             digest: digest_of(&clients),
             seemingly_limited: each().find(|(_, it)| it.seems_limited()).map(|it| it.0.clone()),
             ignored_password: ignored_at.map(|at| line_at(text, at)),
+            malformed_key: malformed_at.map(|at| line_at(text, at)),
             clients,
         })
     }
@@ -535,8 +564,9 @@ impl AccessFile {
         self.clients.get(client)?.verifiers.iter().find(|it| it.mechanism == mechanism)
     }
 
-    pub fn has_password(&self, client: &str) -> bool {
-        self.clients.get(client).is_some_and(|it| !it.verifiers.is_empty())
+    /// The line of a set of keys from which a malformed one is left out.
+    pub const fn malformed_key(&self) -> Option<usize> {
+        self.malformed_key
     }
 
     /// The line of a password that cannot log in, since its salt differs from an earlier one's.
@@ -587,7 +617,6 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::permissions::Kind;
 
     fn token_text(token: &str) -> String {
         format!("'sha256:{}'", String::from_iter(hash(token).map(|byte| format!("{byte:02x}"))))

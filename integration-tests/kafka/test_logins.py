@@ -87,14 +87,17 @@ class QuickLogins(Logins):
 
     def test_a_password_is_replaced_without_an_outage_and_a_removal_ends_its_logins(self):
         self.start_with_password()
-        running, idle = self.log_in(), self.log_in()
+        old = self.log_in()
         keep = "--keep=app", f"--access={self.cluster.save_callers()}"
         lines = self.set_password("new", *keep)
         until("the new password", lambda: self.log_in(password="new"))
         self.assertIsNotNone(self.log_in())
+        self.assertIn(b"secret", exchange(old, *ALL_TOPICS))
+        running, idle = self.log_in(password="new"), self.log_in(password="new")
 
         self.set_section("scram = [" + lines.split("# new")[1])
         until("the old password's end", lambda: not self.log_in())
+        self.assertIsNone(exchange(old, *ALL_TOPICS))
         self.assertIn(b"secret", exchange(running, *ALL_TOPICS))
 
         self.set_section("")

@@ -83,8 +83,8 @@ pub struct Options {
     #[arg(long)]
     pub open: bool,
 
-    /// A name under which it answers HTTP, beside IP addresses and localhost. Web pages under other
-    /// names are then refused, also with --open. May be repeated
+    /// A name under which it answers HTTP, beside IP addresses, localhost and those of
+    /// --advertise, or '*' for all. May be repeated
     #[arg(long, value_name = "HOST")]
     pub allow_host: Vec<HostPattern>,
 

@@ -4,11 +4,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use loglog_actors::HostPattern;
 use loglog_actors::settings::NodeSettings;
 use loglog_actors::settings::written::{
     Maybe, MaybeAddress, MaybeListen, Span, Whole, Written as _,
 };
+use loglog_actors::{HostPattern, Hosts};
 use serde::{Deserialize, Serialize};
 
 /// The bounds of an age, in microseconds.
@@ -172,12 +172,16 @@ pub fn host_of(node: &NodeSettings) -> Option<String> {
 }
 
 impl PartsConfig {
-    /// Those of `access.allow_hosts`. If there are any, the node's own host is among them, since
-    /// `loglog` finds gateways under it.
-    pub(super) fn allowed_hosts(&self, node: &NodeSettings) -> Vec<HostPattern> {
-        let listed = &self.access.allow_hosts;
-        let own = host_of(node).filter(|_| !listed.is_empty());
-        listed.iter().chain(&own).filter_map(|it| it.parse().ok()).collect()
+    /// Those of `access.allow_hosts`, and every host that the node or a gateway tells others.
+    pub(super) fn allowed_hosts(&self, node: &NodeSettings) -> Hosts {
+        let member = node.cluster.nodes.iter().filter(|it| it.id == node.node.id);
+        let own = member.flat_map(|it| [&it.client, &it.peer]);
+        let own = own.chain(&node.advertise.client).chain(&node.advertise.peer).cloned();
+        let kafka = self.kafka.listeners(node).into_iter().filter_map(|it| it.advertise);
+        Hosts {
+            listed: self.access.allow_hosts.iter().filter_map(|it| it.parse().ok()).collect(),
+            advertised: own.chain(kafka).filter_map(|it| it.parse().ok()).collect(),
+        }
     }
 
     /// Checks the values against the node's. The error is a key, and what is wrong with it.

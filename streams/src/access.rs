@@ -11,6 +11,7 @@ use loglog_gateway::shell::setting::ALLOW_ORIGINS;
 use loglog_gateway::{Gate, Secret, bearer_token};
 use loglog_ingress::Owner;
 use loglog_ingress::console::Caller;
+use loglog_ingress::hosts::Hosts;
 use loglog_ingress::limits::gateway::TOKEN_BYTES_MAX;
 use loglog_ingress::permissions::{Kind, Permissions};
 use loglog_ingress::rights::Right;
@@ -68,8 +69,8 @@ impl Access {
             return Err(GatewayError::Unprotected { address: options.listen });
         }
         let gate = Gate::open(options.serve_tls.as_deref(), options.access.as_deref())?;
-        let gate = gate.with_hosts(options.allow_host.clone(), options.open);
-        let gate = gate.with_audit(logger);
+        let hosts = Hosts { listed: options.allow_host.clone(), advertised: Vec::new() };
+        let gate = gate.with_hosts(hosts, options.open).with_audit(logger);
         Ok(Self { gate: Arc::new(gate), origins: options.allow_origin.clone() })
     }
 
@@ -79,10 +80,11 @@ impl Access {
 
     /// The origin of the page that asks, if it may. A browser sends some requests of any page
     /// without asking us first, so others are refused here.
-    pub(crate) fn origin<'a>(&self, headers: &'a HeaderMap) -> Result<Option<&'a str>, Failure> {
+    pub(crate) fn origin<'a>(&self, head: &'a Parts) -> Result<Option<&'a str>, Failure> {
+        let headers = &head.headers;
         let forbidden = |message: String| Failure::new(StatusCode::FORBIDDEN, message);
         // A page whose name is made to point at this machine would count as our own.
-        self.gate.check_host(headers.get("host")).map_err(forbidden)?;
+        self.gate.check_host(headers.get("host"), head.uri.path()).map_err(forbidden)?;
         let Some(origin) = headers::text(headers, "origin")? else { return Ok(None) };
         let host = origin.split_once("://").map_or(origin, |(_, host)| host);
         if Some(host) == headers::text(headers, "host")?

@@ -1,10 +1,12 @@
-//! Tokens that an application signs for its users. `jsonwebtoken` checks them, with `ring`.
+//! Tokens that an application signs for its users. `jsonwebtoken` checks their signatures, with
+//! `ring`.
 
 use std::sync::Once;
 
-use jsonwebtoken::crypto::{CryptoProvider, JwtVerifier, KeyUtils};
-use jsonwebtoken::errors::{Error, ErrorKind};
-use jsonwebtoken::{Algorithm, DecodingKey, Validation, dangerous, signature};
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
+use jsonwebtoken::crypto::{self, CryptoProvider, JwtVerifier, KeyUtils};
+use jsonwebtoken::errors::ErrorKind;
+use jsonwebtoken::{Algorithm, DecodingKey, dangerous, signature};
 use loglog_ingress::audit::escaped;
 use loglog_ingress::issuer::Issuer;
 use loglog_ingress::jwt_key::{JwtKey, KeyKind};
@@ -28,7 +30,7 @@ const CLOCKS_MS: u64 = 60_000;
 const LISTS: [Right; 3] = [Right::Read, Right::Append, Right::Trim];
 /// It does not tell a stranger which issuers there are.
 const UNKNOWN: &str = "the token is not signed with a key of the access file's section that its \
-    `iss` names. HS256, HS384, HS512, RS256, ES256 and EdDSA are accepted";
+    `iss` names. HS256, HS384, HS512, RS256, ES256, EdDSA and Ed25519 are accepted";
 
 /// The library's own providers would add a second library of cryptography to the build.
 static RING: CryptoProvider = CryptoProvider {
@@ -64,9 +66,13 @@ impl signature::Verifier<Vec<u8>> for Verifier {
     }
 }
 
+/// The library's own header refuses the algorithm names of RFC 9864.
 #[derive(Deserialize)]
-struct Issued {
-    iss: String,
+struct Header {
+    alg: String,
+    /// Extensions that a reader must know. We know none.
+    crit: Option<Value>,
+    b64: Option<bool>,
 }
 
 /// A token with a right signature. It may have expired.
@@ -86,36 +92,42 @@ pub(crate) struct Jwt {
     expires_ms: u64,
 }
 
+fn algorithm_of(token: &str) -> Option<Algorithm> {
+    let header = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').next()?).ok()?;
+    let header: Header = serde_json::from_slice(&header).ok()?;
+    match &*header.alg {
+        _ if header.crit.is_some() || header.b64 == Some(false) => None,
+        "Ed25519" => Some(Algorithm::EdDSA),
+        name => name.parse().ok(),
+    }
+}
+
 /// The key decides the algorithms, or a public key could be used as a secret.
-fn decode(token: &str, JwtKey { kind, bytes }: &JwtKey) -> Result<Value, Error> {
+fn is_signed(token: &str, algorithm: Algorithm, JwtKey { kind, bytes }: &JwtKey) -> bool {
     use Algorithm::{ES256, EdDSA, HS256, HS384, HS512, RS256};
 
     static INSTALL: Once = Once::new();
     INSTALL.call_once(|| RING.install_default().expect("nothing else uses the library"));
-    let (key, algorithms) = match kind {
-        KeyKind::Secret => (DecodingKey::from_secret(bytes)?, vec![HS256, HS384, HS512]),
-        KeyKind::Rsa => (DecodingKey::from_rsa_der(bytes), vec![RS256]),
-        KeyKind::P256 => (DecodingKey::from_ec_der(bytes), vec![ES256]),
-        KeyKind::Ed25519 => (DecodingKey::from_ed_der(bytes), vec![EdDSA]),
+    let key = match (kind, algorithm) {
+        (KeyKind::Secret, HS256 | HS384 | HS512) => DecodingKey::from_secret(bytes).ok(),
+        (KeyKind::Rsa, RS256) => Some(DecodingKey::from_rsa_der(bytes)),
+        (KeyKind::P256, ES256) => Some(DecodingKey::from_ec_der(bytes)),
+        (KeyKind::Ed25519, EdDSA) => Some(DecodingKey::from_ed_der(bytes)),
+        _ => None,
     };
-    let rules = Validation {
-        algorithms,
-        validate_exp: false,
-        validate_nbf: true,
-        validate_aud: false,
-        ..Validation::default()
-    };
-    Ok(jsonwebtoken::decode(token, &key, &rules)?.claims)
+    key.zip(token.rsplit_once('.')).is_some_and(|(key, (message, signature))| {
+        crypto::verify(signature, message.as_bytes(), &key, algorithm).unwrap_or(false)
+    })
 }
 
-/// What is wrong with a token whose signature is right.
-fn explain(error: &Error) -> Option<String> {
-    Some(match error.kind() {
-        ErrorKind::MissingRequiredClaim(_) => "the token needs `exp`, in seconds since 1970".into(),
-        ErrorKind::InvalidClaimFormat(claim) => format!("the token's `{claim}` is malformed"),
-        ErrorKind::ImmatureSignature => "the token's `nbf` is in the future".into(),
-        _ => return None,
-    })
+fn check_has_begun(claims: &Value, now_ms: u64) -> Result<(), &'static str> {
+    match time_ms(&claims["nbf"]) {
+        Some(begins_ms) if begins_ms > now_ms + CLOCKS_MS => {
+            Err("the token's `nbf` is in the future")
+        }
+        None if !claims["nbf"].is_null() => Err("the token's `nbf` is malformed"),
+        _ => Ok(()),
+    }
 }
 
 fn grants(claims: &Value, right: Right) -> Result<Vec<Grant>, &'static str> {
@@ -163,14 +175,14 @@ impl Jwt {
     }
 
     pub(crate) fn verify(token: &str, file: &AccessFile, now_ms: u64) -> Result<Self, String> {
-        let Issued { iss: issuer } = dangerous::insecure_decode_claims(token).or(Err(UNKNOWN))?;
+        let claims: Value = dangerous::insecure_decode_claims(token).or(Err(UNKNOWN))?;
+        let issuer = claims["iss"].as_str().ok_or(UNKNOWN)?.to_owned();
+        let algorithm = algorithm_of(token).ok_or(UNKNOWN)?;
         let keys = &file.issuer(&issuer).ok_or(UNKNOWN)?.keys;
-        let signed = keys.iter().find_map(|key| match decode(token, key) {
-            Ok(claims) => Some(Ok((key.clone(), claims))),
-            Err(error) => explain(&error).map(Err),
-        });
-        let (key, claims) = signed.ok_or(UNKNOWN)??;
-        let expires_ms = time_ms(&claims["exp"]).unwrap_or_default();
+        let key = keys.iter().find(|key| is_signed(token, algorithm, key)).ok_or(UNKNOWN)?.clone();
+        let expires_ms =
+            time_ms(&claims["exp"]).ok_or("the token needs `exp`, in seconds since 1970")?;
+        check_has_begun(&claims, now_ms)?;
         if expires_ms > EXPIRY_MS_MAX {
             let why = "the token's `exp` is after the year 9999: write seconds, not milliseconds";
             return Err(why.to_owned());
@@ -187,6 +199,7 @@ impl Jwt {
         };
         let audiences = match &claims["aud"] {
             Value::Null => None,
+            Value::Array(all) if all.is_empty() => None,
             Value::Array(all) => Some(all.iter().filter_map(text).collect()),
             one => Some(Vec::from_iter(text(one))),
         };
@@ -278,7 +291,6 @@ impl Jwt {
 
 #[cfg(test)]
 mod tests {
-    use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
     use serde_json::json;
 
     use super::*;
@@ -316,6 +328,12 @@ mod tests {
         for (terms, claims, refusal) in [
             ("", json!({ "aud": ["other", "loglog"] }), None),
             ("", json!({ "aud": "app" }), Some("has jwt_audience")),
+            ("", json!({ "aud": [] }), None),
+            (audience, json!({ "aud": [] }), Some("must be \"app\"")),
+            ("", json!({ "nbf": NOW + 30 }), None),
+            ("", json!({ "nbf": NOW + 90 }), Some("in the future")),
+            ("", json!({ "nbf": "now" }), Some("malformed")),
+            ("", json!({ "exp": "never" }), Some("needs `exp`")),
             ("", json!({ "aud": 7 }), Some("`aud`")),
             (audience, json!({ "aud": "web" }), None),
             (audience, json!({ "aud": "loglog" }), Some("must be \"app\"")),

@@ -43,8 +43,8 @@ pub struct Options {
     #[arg(long, conflicts_with = "serve_tls")]
     pub open: bool,
 
-    /// A name under which it answers HTTP, beside IP addresses and localhost. Web pages under other
-    /// names are then refused, also with --open. May be repeated
+    /// A name under which it answers HTTP, beside IP addresses and localhost, or '*' for all.
+    /// May be repeated
     #[arg(long, value_name = "HOST")]
     pub allow_host: Vec<HostPattern>,
 

@@ -140,7 +140,7 @@ impl Routes {
         certificate: Option<Arc<Certificate>>,
         connection: &Arc<Connection>,
     ) -> Reply {
-        let origin = match self.access.origin(&head.headers) {
+        let origin = match self.access.origin(head) {
             // A preflight is refused by the header that its answer lacks.
             Err(_) if head.method == "OPTIONS" => Ok(None),
             origin => origin,

@@ -15,7 +15,7 @@ mod who;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use loglog_ingress::hosts::HostPattern;
+use loglog_ingress::hosts::Hosts;
 use loglog_ingress::{LimitCounters, counted};
 use loglog_platform::Watched;
 use loglog_platform::tls::{Certificate, CredentialsDir};
@@ -40,8 +40,8 @@ pub(crate) struct Access {
     pub(crate) limits: LimitCounters,
     /// Connections of clients that only `access.open` lets in.
     pub(crate) plain_connections: AtomicU64,
-    /// The names under which the admin endpoint answers, if the operator has listed them.
-    pub(crate) hosts: Vec<HostPattern>,
+    /// The names under which the admin endpoint answers.
+    pub(crate) hosts: Hosts,
     /// `None`: no connection is encrypted.
     tls: Option<CredentialsDir>,
     /// `None`: every known client may do everything.
@@ -75,7 +75,7 @@ impl Access {
             audit: Audit::new(&log),
             limits: LimitCounters::new(&counted::node::ALL),
             plain_connections: AtomicU64::new(0),
-            hosts: Vec::new(),
+            hosts: Hosts::default(),
             tls: None,
             rights: None,
             door: None,
@@ -88,7 +88,7 @@ impl Access {
         }
     }
 
-    fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.is_open.load(Ordering::Relaxed)
     }
 

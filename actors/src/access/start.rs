@@ -27,13 +27,6 @@ impl Access {
         let is_open = settings.access.open;
         if is_open {
             warn!(log, "access.open: connections without TLS are taken, and may do everything");
-            if allowed_hosts.is_empty() && settings.listen.admin.is_some() {
-                warn!(
-                    log,
-                    "access.open: any web page can ask this node through a browser that \
-                    reaches it. Name its hosts in access.allow_hosts, or only localhost"
-                );
-            }
         } else if settings.tls.dir.is_none() {
             check_listens_here(settings)?;
         }

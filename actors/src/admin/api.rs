@@ -15,7 +15,6 @@ use hyper::header::{AUTHORIZATION, HOST};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, StatusCode};
 use loglog_ingress::console::{self, Question};
-use loglog_ingress::hosts;
 use loglog_ingress::limits::admin::{BODY_BYTES_MAX, TIMEOUT};
 use loglog_ingress::{Owner, Permit, Quota};
 use loglog_proto::Offset;
@@ -72,7 +71,9 @@ impl Api {
     ) -> Reply {
         let (head, body) = request.into_parts();
         let caller = Caller { who: who.clone(), from: from.to_string() };
-        let checked = guard::check(self.address, &self.state.access.hosts, &head);
+        let access = &self.state.access;
+        let others = guard::OtherHosts::at(self.address, &access.hosts, access.is_open());
+        let checked = guard::check(others, &access.hosts, &head);
         let checked = checked.inspect_err(|it| self.audit_refusal(&caller, &head, it));
         let answer = match checked.and_then(|()| self.check_rights(caller, &head)) {
             Ok(caller) => {
@@ -215,10 +216,10 @@ impl Api {
         })
     }
 
-    /// Answers only requests by IP address or by a listed name. Otherwise a web page whose name is
+    /// Answers only requests by IP address or an allowed name. Otherwise a web page whose name is
     /// made to point here could read the log through a browser that reaches this port.
     fn check_may_see_data(&self, from: SocketAddr, head: &Parts) -> Result<(), Refused> {
-        if !hosts::is_allowed(head.headers.get(HOST), &self.state.access.hosts) {
+        if !self.state.access.hosts.allow(head.headers.get(HOST)) {
             let message = "entries are shown only if you open this endpoint by its IP address, \
                 or by a name in access.allow_hosts";
             return Err(Refused::forbidden(message));

@@ -4,9 +4,8 @@
 //!   application/json` unless a preflight allows it, and none is ever answered with leave. So
 //!   whatever changes something must say that.
 //! - A page whose name is made to point at this machine (DNS rebinding) is no other site to the
-//!   browser, but its name stands in `Host`. So whatever changes something, and everything where we
-//!   listen on loopback only, must name an address or a host in `access.allow_hosts`. With that
-//!   list, every request must.
+//!   browser, but its name stands in `Host`. So a request must name an address, an advertised host
+//!   or one in `access.allow_hosts`. [`OtherHosts`] has the exceptions.
 //!
 //! Owns:   the checks of `Host` and `Content-Type`; the headers that every answer carries.
 //! Never:  trusts a certificate in place of them: a browser sends it for any page.
@@ -16,7 +15,7 @@ use std::net::SocketAddr;
 use hyper::header::{CONTENT_TYPE, HOST, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode, Version};
-use loglog_ingress::hosts::{self, HostPattern};
+use loglog_ingress::hosts::{Hosts, is_for_monitoring};
 
 use super::reply::{Refused, Reply};
 
@@ -29,24 +28,48 @@ const HEADERS: [(&str, &str); 5] = [
     ("content-security-policy", "default-src 'self'"),
 ];
 
-/// Refuses a request to an endpoint that listens at `admin` if it may come from such a page.
-pub(super) fn check(
-    admin: SocketAddr,
-    listed: &[HostPattern],
-    request: &Parts,
-) -> Result<(), Refused> {
+/// What a caller may read under a host that is not allowed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OtherHosts {
+    /// Nothing, since the endpoint is for this machine alone.
+    Refused,
+    /// Health and metrics.
+    ForMonitoring,
+    /// All but users' data, since no foreign page has a certificate or a token for its name.
+    ForReading,
+}
+
+impl OtherHosts {
+    /// For an endpoint that listens at `admin`.
+    pub(super) fn at(admin: SocketAddr, hosts: &Hosts, is_open: bool) -> Self {
+        if is_here(admin) && !is_open {
+            Self::Refused
+        } else if is_open || !hosts.listed.is_empty() {
+            Self::ForMonitoring
+        } else {
+            // Beyond loopback, a node starts only with TLS or `access.open`.
+            Self::ForReading
+        }
+    }
+}
+
+/// Refuses a request if it may come from such a page.
+pub(super) fn check(others: OtherHosts, hosts: &Hosts, request: &Parts) -> Result<(), Refused> {
     let mut all = request.headers.get_all(HOST).iter();
     let host = all.next();
     if all.next().is_some() || (host.is_none() && request.version >= Version::HTTP_11) {
         return Err(Refused::bad("a request needs one Host header"));
     }
     let is_change = !matches!(request.method, Method::GET | Method::HEAD);
-    // Some load balancers send no host in their checks, but every browser does.
-    let is_checked = is_change || is_here(admin) || (host.is_some() && !listed.is_empty());
-    if is_checked && !hosts::is_allowed(host, listed) {
+    let is_exempt = match others {
+        OtherHosts::Refused => false,
+        OtherHosts::ForMonitoring => !is_change && is_for_monitoring(request.uri.path()),
+        OtherHosts::ForReading => !is_change,
+    };
+    if !is_exempt && !hosts.allow(host) {
         return Err(Refused::forbidden(
-            "the Host header must be an IP address or localhost: reach this node by its address, \
-             or add this name to access.allow_hosts",
+            "the Host header must be an IP address, localhost or an advertised host: reach this \
+             node by its address, or add this name to access.allow_hosts",
         ));
     }
     if is_change && !is_json(request.headers.get(CONTENT_TYPE)) {
@@ -92,7 +115,9 @@ mod tests {
             }
         }
         let (head, ()) = request.body(()).unwrap().into_parts();
-        check(listen.parse().unwrap(), &[], &head).map_or_else(|it| it.status.as_u16(), |()| 200)
+        let hosts = Hosts::default();
+        let others = OtherHosts::at(listen.parse().unwrap(), &hosts, false);
+        check(others, &hosts, &head).map_or_else(|it| it.status.as_u16(), |()| 200)
     }
 
     #[test]
@@ -134,11 +159,11 @@ mod tests {
         assert_eq!(status("127.0.0.1:1", &Method::GET, None, None), 400);
         let two = Request::builder().header(HOST, "127.0.0.1").header(HOST, "evil.example");
         let (two, ()) = two.body(()).unwrap().into_parts();
-        assert!(check("0.0.0.0:1".parse().unwrap(), &[], &two).is_err());
+        assert!(check(OtherHosts::ForReading, &Hosts::default(), &two).is_err());
     }
 
     #[test]
-    fn by_a_name_one_may_read_what_is_open_to_others_but_change_nothing() {
+    fn with_tls_any_name_may_read_but_change_nothing() {
         let (json, open) = (Some("application/json"), "0.0.0.0:1");
         assert_eq!(status(open, &Method::GET, Some("log-1.example"), None), 200);
         assert_eq!(status(open, &Method::HEAD, Some("log-1.example"), None), 200);

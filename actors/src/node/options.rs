@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use loglog_core::Settings;
 use loglog_core::log::retention::seal_interval;
-use loglog_ingress::hosts::HostPattern;
+use loglog_ingress::hosts::Hosts;
 use loglog_storage::{OsVfs, Vfs};
 use tokio::sync::watch;
 
@@ -18,8 +18,8 @@ use crate::state::LogControl;
 pub struct NodeOptions {
     /// What an operator can set.
     pub settings: NodeSettings,
-    /// The setting `access.allow_hosts`, for the admin endpoint.
-    pub allowed_hosts: Vec<HostPattern>,
+    /// The names under which the admin endpoint answers.
+    pub allowed_hosts: Hosts,
     /// What only tests change of consensus. `settings` override what they have, too.
     pub consensus: Settings,
     /// The disk of the data directory: that of the operating system, or a simulated one.
@@ -45,7 +45,7 @@ impl NodeOptions {
     #[must_use]
     pub fn new(settings: NodeSettings, version: &'static str) -> Self {
         Self {
-            allowed_hosts: Vec::new(),
+            allowed_hosts: Hosts::default(),
             consensus: Settings::default(),
             disk: Arc::new(OsVfs::new(settings.data.direct_io)),
             config: Vec::new(),

@@ -142,12 +142,25 @@ fn ask(admin: &str, path: &str) -> Outcome<Answer> {
     if token.is_some() && !is_private {
         return Err(Stop::new(Exit::Usage, format!("a token is sent to {host} only with --tls")));
     }
-    let request = request("GET", host, path, token.as_ref().map(|token| token.reveal()))
+    let header = host_header(host, socket.peer_addr().ok());
+    let request = request("GET", &header, path, token.as_ref().map(|token| token.reveal()))
         .map_err(|error| Stop::new(Exit::Usage, format!("cannot ask {host}: {error}")))?;
     let answer = exchange_blocking(socket, request).map_err(|error| {
         unavailable(host, &format!("no answer from the admin endpoint: {error}"))
     })?;
     answer.ok_or_else(|| no_endpoint(admin))
+}
+
+/// The header `Host` for `address`, which has led to `peer`. A node answers under every IP address,
+/// but only under the names that it knows. At the ports of the web, a proxy may need the name.
+pub fn host_header(address: &str, peer: Option<SocketAddr>) -> String {
+    match peer {
+        // Built anew, which drops the zone of an IPv6 address.
+        Some(peer) if ![80, 443].contains(&peer.port()) => {
+            SocketAddr::new(peer.ip(), peer.port()).to_string()
+        }
+        _ => address.to_owned(),
+    }
 }
 
 /// A request without a body, for [`exchange`].

@@ -39,8 +39,7 @@ impl GatewayAt {
             if self.token.is_some() && !is_local && !socket.is_encrypted() {
                 return Err(io::Error::other("a token is sent to another machine only with TLS"));
             }
-            // A gateway that admits everybody refuses names, which a web page could have forged.
-            let host = peer.filter(|_| is_local).map_or(address.clone(), |it| it.to_string());
+            let host = admin::host_header(address, peer);
             let request =
                 admin::request(method, &host, path, self.token.as_ref().map(Token::reveal))?;
             admin::exchange(socket, request, wait).await

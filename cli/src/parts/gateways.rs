@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
 use loglog::config::{KafkaListener, PartsConfig, host_of};
 use loglog_actors::settings::NodeSettings;
-use loglog_actors::{Host, HostPattern, Part};
+use loglog_actors::{Host, Hosts, Part};
 use loglog_client::Client;
 use loglog_platform::machine;
 use slog::info;
@@ -30,13 +30,18 @@ struct Streams(Way, loglog_streams::Options);
 pub(super) fn of(
     node: &NodeSettings,
     config: &PartsConfig,
-    hosts: &[HostPattern],
+    hosts: &Hosts,
 ) -> Result<Vec<Arc<dyn Part>>, String> {
     loglog_gateway::shell::setting::name_keys();
     let archive =
         config.archive.serve.then(|| super::archive::url_of(&config.archive)).transpose()?;
     let way = || Way { node: node.clone(), archive: archive.clone() };
     let cleaner_unit = Some(config.debug.cleaner_unit.into()).filter(|it| *it > 0);
+    let mut allow_host = hosts.listed.clone();
+    // Without a list, a gateway that asks callers who they are answers under every name.
+    if !allow_host.is_empty() || (node.tls.dir.is_none() && node.access.file.is_none()) {
+        allow_host.extend_from_slice(&hosts.advertised);
+    }
     let mut parts = Vec::<Arc<dyn Part>>::new();
     let topics = loglog_streams::TopicLink::default();
     if config.kafka.listen.is_some() {
@@ -58,7 +63,7 @@ pub(super) fn of(
             serve_tls: node.tls.dir.clone(),
             access: node.access.file.clone(),
             open: node.access.open,
-            allow_host: hosts.to_vec(),
+            allow_host: allow_host.clone(),
             no_topics_trimmed: config.kafka.no_topics_trimmed,
             threads: node.network.threads,
             cleaner_unit,
@@ -81,7 +86,7 @@ pub(super) fn of(
             serve_tls: node.tls.dir.clone(),
             access: node.access.file.clone(),
             open: node.access.open,
-            allow_host: hosts.to_vec(),
+            allow_host: allow_host.clone(),
             allow_origin: origins.collect::<Result<_, _>>()?,
             cursor: None,
             local_age: config.streams.local_age,

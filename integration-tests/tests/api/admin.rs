@@ -197,9 +197,9 @@ fn the_newest_entries_are_shown_only_to_requests_by_address() {
     let texts: Vec<&str> = entries.iter().map(|it| it["text"].as_str().unwrap()).collect();
     assert_eq!(texts, ["\\x89PNG", "two\\nlines", &"x".repeat(160), "first"]);
     assert_eq!(entries[2]["payload_bytes"], 1 << 20);
-    // A page whose name was made to point here reads how the node is, but not the log.
+    // A page whose name was made to point here reads the node's health, but not the log.
     let by_name = |path| request(node.admin(), "GET", path, &[("Host", "evil.example")], "").status;
-    assert_eq!((by_name("/api/log"), by_name("/api/entries")), (200, 403));
+    assert_eq!(["/health/live", "/api/log", "/api/entries"].map(by_name), [200, 403, 403]);
 }
 
 #[test]

@@ -190,7 +190,7 @@ fn permit(head: &Parts, client: &Client<'_>, needs: Option<Right>) -> Result<Cal
         return Err(forbidden("web pages may not use this port".to_owned()));
     }
     // A page whose name is made to point at this machine sends no origin.
-    gate.check_host(head.headers.get("host")).map_err(forbidden)?;
+    gate.check_host(head.headers.get("host"), head.uri.path()).map_err(forbidden)?;
     let unknown = || {
         let why = format!("send a token or certificate that {ACCESS_FILE} knows");
         Failure(StatusCode::UNAUTHORIZED, why)

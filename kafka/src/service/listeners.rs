@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use loglog_gateway::Gate;
+use loglog_ingress::hosts::Hosts;
 use slog::Logger;
 
 use crate::error::GatewayError;
@@ -36,8 +37,7 @@ pub(crate) fn plan(
     }
     // `loglog topics` finds a gateway under the host that it advertises.
     let own = listeners.iter().filter_map(|it| it.advertise.as_ref()?.host.parse().ok());
-    let mut hosts = options.allow_host.clone();
-    hosts.extend(own.filter(|_| !options.allow_host.is_empty()));
+    let hosts = Hosts { listed: options.allow_host.clone(), advertised: own.collect() };
     let mut planned = Vec::<(Listener, Entrance)>::new();
     for (number, listener) in listeners.into_iter().enumerate() {
         let address = listener.listen;

@@ -3,6 +3,7 @@
 use std::io::Write as _;
 use std::net::TcpStream;
 use std::path::Path;
+use std::process::Command;
 
 use loglog_integration_tests::http::{Reply, request};
 use loglog_integration_tests::layout::reserve_port;
@@ -10,7 +11,8 @@ use loglog_integration_tests::{Daemon, DaemonOptions, until};
 
 use crate::kit::access::admin::https;
 use crate::kit::access::{Certs, DEADLINE, audited, text, wait_for_record};
-use crate::kit::{daemon, root};
+use crate::kit::gateway::{Gateway, Process};
+use crate::kit::{daemon, loglog, root};
 
 /// A daemon with the addresses of its gateways.
 struct Both {
@@ -73,16 +75,63 @@ fn with_the_compose_files_hosts_an_open_daemon_refuses_pages_of_other_names() {
     assert!(refused.status == 403 && refused.body.contains("access.allow_hosts"), "{refused:?}");
     let messages = ask(both.node.admin(), "GET /api/streams/messages?name=notes", "node-1", &[]);
     assert_eq!(messages.status, 200, "{messages:?}");
-    assert!(!both.has_logged("any web page"));
 }
 
 #[test]
-fn without_a_list_an_open_daemon_answers_under_any_host_and_warns() {
+fn without_a_list_an_open_daemon_answers_only_under_addresses_and_advertised_hosts() {
     let dir = tempfile::tempdir().unwrap();
-    let both = start(daemon(&dir).set("access.open=true").set("listen.admin=0.0.0.0:0"));
+    let open = daemon(&dir).set("access.open=true").set("listen.admin=0.0.0.0:0");
+    let open = open.set("advertise.peer=peers.test:1").set("kafka.advertise=broker.test:9092");
+    let both = start(open);
+    assert_eq!(both.statuses_under("page.example"), [403; 3]);
+    for host in ["peers.test", "BROKER.test:1", "localhost", "10.0.0.7", "[::1]:1"] {
+        assert_eq!(both.statuses_under(host), [200; 3], "{host}");
+    }
+    for address in [&both.kafka, &both.streams, both.node.admin()] {
+        for line in ["GET /health/live", "GET /health/ready", "GET /metrics"] {
+            assert_ne!(ask(address, line, "page.example", &[]).status, 403, "{line}");
+        }
+        let refused = ask(address, "POST /streams/purge?name=notes", "page.example", &[]);
+        assert!(refused.status == 403 && refused.body.contains("allow_hosts"), "{refused:?}");
+    }
+}
+
+#[test]
+fn a_star_allows_every_host() {
+    let dir = tempfile::tempdir().unwrap();
+    let both = start(daemon(&dir).set("access.open=true").set("access.allow_hosts=*"));
     assert_eq!(both.statuses_under("page.example"), [200; 3]);
-    wait_for_record(&both.node, "any web page can use this gateway");
-    assert!(both.has_logged("any web page can ask this node"));
+}
+
+#[test]
+fn separate_open_gateways_refuse_other_hosts() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    let streams = Gateway::start(dir.path(), node.address(), "--open").unwrap();
+    let kafka = format!("127.0.0.1:{}", reserve_port());
+    let mut command = Command::new(env!("CARGO_BIN_EXE_loglog-kafka"));
+    command.current_dir(dir.path()).args(["--endpoints", node.address(), "--listen", &kafka]);
+    let _kafka = Process(command.args(["--open", "--advertise=broker.test:9092"]).spawn().unwrap());
+    for (address, line) in [(streams.address(), "GET /streams"), (&kafka, "GET /topics")] {
+        until("it serves", DEADLINE, || {
+            TcpStream::connect(address).is_ok()
+                && ask(address, line, "localhost", &[]).status == 200
+        });
+        let refused = ask(address, line, "page.example", &[]);
+        assert!(refused.status == 403 && refused.body.contains("--allow-host"), "{refused:?}");
+        assert_eq!(ask(address, "GET /metrics", "page.example", &[]).status, 200);
+    }
+    assert_eq!(ask(&kafka, "GET /topics", "broker.test", &[]).status, 200);
+}
+
+/// The resolver takes `127.1` for 127.0.0.1, and a port takes it for a name.
+#[test]
+fn the_command_line_reaches_ports_under_a_name_that_they_do_not_know() {
+    let dir = tempfile::tempdir().unwrap();
+    let both = start(daemon(&dir));
+    let named = |address: &str| address.replace("127.0.0.1", "127.1");
+    loglog(both.node.address(), &["actors", "--admin", &named(both.node.admin())], b"");
+    loglog(both.node.address(), &["topics", "list", "--gateway", &named(&both.kafka)], b"");
 }
 
 #[test]

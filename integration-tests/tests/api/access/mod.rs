@@ -3,6 +3,7 @@
 mod admin;
 mod certificates;
 mod crowds;
+mod file;
 mod gateways;
 mod neighbours;
 mod peers;
