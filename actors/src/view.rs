@@ -46,6 +46,14 @@ pub struct Lag {
     pub bytes: u64,
 }
 
+/// A cursor's name as health, metrics and the page show it.
+fn shown(name: &Arc<str>) -> Arc<str> {
+    match loglog_proto::urls::shown_cursor(name) {
+        std::borrow::Cow::Borrowed(_) => Arc::clone(name),
+        std::borrow::Cow::Owned(hidden) => hidden.into(),
+    }
+}
+
 /// All cursors, with the log's ends at the same moment. Against a later start, a cursor that has
 /// moved on in time would look lost.
 #[derive(Debug)]
@@ -263,7 +271,7 @@ impl LogView {
     pub(crate) fn lost_cursor(&self) -> Option<(Arc<str>, u64)> {
         let (offset, name) = self.names.lock().1.clone()?;
         let start = self.start();
-        (offset < start).then(|| (name, (start - offset).get()))
+        (offset < start).then(|| (shown(&name), (start - offset).get()))
     }
 
     pub(crate) fn holds(&self) -> HoldSet {
@@ -296,7 +304,8 @@ impl LogView {
     /// Copies all cursors, so it is for ticks, and too slow for each commit.
     pub(crate) fn publish_cursors<'a>(&self, cursors: impl Iterator<Item = &'a Cursor>) {
         let (start, committed) = (self.start(), self.committed());
-        let snapshot = CursorSnapshot { start, committed, cursors: cursors.cloned().collect() };
+        let cursors = cursors.map(|(offset, name)| (*offset, shown(name))).collect();
+        let snapshot = CursorSnapshot { start, committed, cursors };
         *self.cursors.lock() = Some(Arc::new(snapshot));
     }
 

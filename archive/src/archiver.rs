@@ -10,7 +10,7 @@ use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::SegmentStatus;
 use loglog_proto::versions::{GAPS_IN_ARCHIVES, TIMES_AND_NAMES};
 use loglog_proto::walk::whole_batches;
-use loglog_proto::{ClusterId, Length, Offset, crc32c};
+use loglog_proto::{ClusterId, Length, Offset, crc32c, urls};
 use tokio::time::timeout;
 
 use crate::contents::Contents;
@@ -189,7 +189,12 @@ impl Archiver {
         }
         self.describe(answer.level, &segment).await?;
         let base = segment.base_offset;
+        let is_first = self.held.is_none();
         self.hold(base, answer.level, tell).await;
+        if is_first && self.held.is_some() {
+            // This needs the permission `manage`. Without it, an operator releases the cursor.
+            let _ = timeout(LEADER_WAIT, self.release_cursors_with_secret()).await;
+        }
         // In a busy log there may always be another sealed segment.
         if archived >= Some(goal) && base >= goal {
             return Ok(archived);
@@ -220,6 +225,16 @@ impl Archiver {
             self.log.read_with(ReadOptions::at(end).limit(Length::new(1)).min_end(goal)).await?;
         }
         Ok((!segment.is_sealed && end >= goal).then_some(end))
+    }
+
+    /// Releases the cursors that 0.3.0 has named after this archive's URL with its credentials.
+    async fn release_cursors_with_secret(&self) -> Result<(), Error> {
+        for it in self.log.names().await? {
+            if it.name != self.cursor && urls::without_secret(&it.name) == self.cursor {
+                self.log.release(&it.name).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Looks for what other archivers have added.

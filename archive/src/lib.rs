@@ -62,3 +62,5 @@ pub use serve::{connect, connect_lazily};
 #[doc(hidden)]
 pub use source::LazyArchive;
 pub use store::{Description, is_archive_url};
+#[doc(hidden)]
+pub use store::{check_no_secret, has_archive};

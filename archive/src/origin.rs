@@ -33,10 +33,16 @@ const DEPTH_MAX: usize = 8;
 const PINNED_FOR: Duration = DAY.saturating_mul(30);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
+/// A restore by 0.3.0 has noted the URL as it was given. Stores never took credentials from it.
+fn url_without_secret<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    Ok(loglog_proto::urls::without_secret(&String::deserialize(from)?).into())
+}
+
 /// Segments of another archive that a log needs, and its nodes never had.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     /// That archive.
+    #[serde(deserialize_with = "url_without_secret")]
     pub url: String,
     /// The id of its log.
     #[serde(serialize_with = "to_hex", deserialize_with = "from_hex")]

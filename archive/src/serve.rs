@@ -22,7 +22,7 @@ use crate::archive::Archive;
 use crate::cache::{Cache, KEPT_BYTES_MAX, STEP};
 use crate::error::ArchiveError;
 use crate::source::LazyArchive;
-use crate::store::is_archive_url;
+use crate::store::{check_no_secret, is_archive_url};
 
 /// How often a read at the end looks for new objects. Object stores charge for each listing.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -65,7 +65,7 @@ pub async fn connect_gateway(
     builder: ClientBuilder,
     endpoints: &str,
 ) -> Result<Client, ArchiveError> {
-    let (archives, nodes) = archives_and_nodes(endpoints);
+    let (archives, nodes) = archives_and_nodes(endpoints)?;
     match archives[..] {
         [url] if !nodes.is_empty() => {
             // A folder without an archive is a mistyped path, which no waiting cures.
@@ -79,9 +79,11 @@ pub async fn connect_gateway(
     }
 }
 
-fn archives_and_nodes(endpoints: &str) -> (Vec<&str>, Vec<&str>) {
+fn archives_and_nodes(endpoints: &str) -> Result<(Vec<&str>, Vec<&str>), ArchiveError> {
+    // A password may have a comma, so the whole list is checked.
+    check_no_secret(endpoints)?;
     let all = endpoints.split(',').map(str::trim).filter(|endpoint| !endpoint.is_empty());
-    all.partition(|it| is_archive_url(it))
+    Ok(all.partition(|it| is_archive_url(it)))
 }
 
 /// What a list of endpoints names.
@@ -93,7 +95,7 @@ enum Source {
 
 impl Source {
     async fn open(builder: ClientBuilder, endpoints: &str) -> Result<Self, ArchiveError> {
-        let (archives, nodes) = archives_and_nodes(endpoints);
+        let (archives, nodes) = archives_and_nodes(endpoints)?;
         let builder = match archives[..] {
             [] => builder,
             [url] if nodes.is_empty() => {

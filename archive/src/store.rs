@@ -11,7 +11,7 @@ use bytes::Bytes;
 use loglog_platform::text;
 use loglog_proto::header::{HEADER, HeaderError, SegmentHeader, VERSION};
 use loglog_proto::versions::LEVELS;
-use loglog_proto::{ClusterId, Length, Offset};
+use loglog_proto::{ClusterId, Length, Offset, urls};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::{GetOptions, GetResultPayload, ObjectStore, ObjectStoreExt as _, PutMode};
@@ -63,6 +63,35 @@ pub fn is_archive_url(address: &str) -> bool {
     }
 }
 
+/// Refuses a URL, or a list with one, that has credentials or a query.
+///
+/// # Errors
+/// [`ArchiveError::Unusable`], which does not quote them.
+#[doc(hidden)]
+pub fn check_no_secret(url: &str) -> Result<(), ArchiveError> {
+    if !urls::has_secret(url) {
+        return Ok(());
+    }
+    Err(ArchiveError::Unusable { url: urls::hidden(url).into(), why: urls::HAS_SECRET.to_owned() })
+}
+
+/// Whether an archiver has begun an archive at `url`, for whatever log.
+///
+/// # Errors
+/// The store does not tell.
+#[doc(hidden)]
+pub async fn has_archive(url: &str) -> Result<bool, ArchiveError> {
+    if folder_of(url).is_some_and(|it| !std::path::Path::new(it).is_dir()) {
+        return Ok(false);
+    }
+    match Store::open(url)?.description().await {
+        Ok(description) => Ok(description.is_some()),
+        // The description is there, but it is cold, damaged, or of a later release.
+        Err(ArchiveError::Cold { .. } | ArchiveError::Unusable { .. }) => Ok(true),
+        Err(error) => Err(error),
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Store {
     /// The same text for each way to write a folder's path.
@@ -93,6 +122,7 @@ impl Store {
     }
 
     pub(crate) fn open(url: &str) -> Result<Self, ArchiveError> {
+        check_no_secret(url)?;
         let open = || -> Result<Self, Box<dyn Error>> {
             let (url, objects, place): (_, Arc<dyn ObjectStore>, _) = match folder_of(url) {
                 Some(folder) => {

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures_util::future::join_all;
 use indicatif::ProgressBar;
+use loglog_cli_common::arguments::no_secret;
 use loglog_cli_common::connect::{Endpoints, builder, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::moment;
@@ -34,11 +35,11 @@ You can kill it at any time. Two of them at once copy no entry twice.
 More: docs/operations/archives.md#copies.")]
 pub(crate) struct Args {
     /// The logs to read, each written as for --endpoints: nodes, an archive, or both
-    #[arg(required = true, value_name = "FROM")]
+    #[arg(required = true, value_name = "FROM", value_parser = no_secret)]
     sources: Vec<String>,
 
     /// The nodes of the log to append to
-    #[arg(value_name = "TO")]
+    #[arg(value_name = "TO", value_parser = no_secret)]
     target: String,
 
     /// Where the first run begins: `start`, `end`, -N for the last N entries, or a time. An offset

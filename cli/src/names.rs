@@ -9,6 +9,7 @@ use loglog_cli_common::table::{quoted, table};
 use loglog_cli_common::tell;
 use loglog_client::{Client, Cursor, Error, Holds, Name, Offset};
 use loglog_proto::parts::service_of;
+use loglog_proto::urls::shown_cursor;
 
 use crate::append::receipt::is_receipt_of;
 use crate::read::{From, explain};
@@ -65,7 +66,10 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
             let mut output = Output::new();
             let holds = client.holds().await.map_err(|error| stop(&error))?;
             let listed = names.into_iter().map(|it| Listed::new(it, &holds));
-            let names: Vec<_> = listed.collect();
+            let mut names: Vec<_> = listed.collect();
+            for Listed { name: it, .. } in &mut names {
+                it.name = shown_cursor(&it.name).into();
+            }
             if json {
                 output.json(&names)?;
             } else {
@@ -77,6 +81,8 @@ pub(crate) async fn run(what: Names, at: &Endpoints) -> Outcome {
         Names::Set { name, offset } => set(&client, &name, offset).await,
         Names::Release { name, accept_loss } => {
             let before = client.names().await;
+            let listed = before.iter().flatten().find(|it| shown_cursor(&it.name) == name);
+            let name = listed.map_or(name, |it| it.name.clone());
             if accept_loss {
                 let released = client.release_hold_accepting_loss(&name).await;
                 released.map_err(|error| stop_change(&error))?;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_proto::ClusterId;
+use loglog_proto::urls;
 
 use crate::archive::ArchiveSource;
 use crate::client::Client;
@@ -178,7 +179,7 @@ impl ClientBuilder {
     pub fn connect_lazily(self) -> Result<Client, Error> {
         let parse = |address: &str| {
             Endpoint::parse(address)
-                .map_err(|why| Error::Endpoint { address: address.to_owned(), why })
+                .map_err(|why| Error::Endpoint { address: urls::hidden(address).into(), why })
         };
         let endpoints = self.endpoints.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
         if endpoints.is_empty() {

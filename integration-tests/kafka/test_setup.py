@@ -319,6 +319,27 @@ class Manual(Hosts):
         self.shell("env $(cat s3.env) loglog archive check s3://backups/orders")
 
 
+class MissingDisk(Hosts):
+    def test_a_single_node_begins_no_second_log_even_if_it_is_installed_again(self):
+        self.boot(ADDRESSES[0])
+        host, install = f"ssh {ADDRESSES[0]}", f"ssh {ADDRESSES[0]} ./{ADDRESSES[0]}/install"
+        self.shell(f"loglog setup {ADDRESSES[0]} && scp -r cluster/{ADDRESSES[0]} {ADDRESSES[0]}:")
+        self.exports.append(
+            f"export LOGLOG_ENDPOINTS={ADDRESSES[0]} LOGLOG_TLS=cluster/certs/admin"
+        )
+        self.shell(install)
+        self.repeat("loglog status --check")
+        self.shell("loglog append -m first")
+
+        # An empty file system hides the data, as a bare mount point does.
+        self.shell(f"{host} mount -t tmpfs empty /var/lib/loglog && {install}")
+        until("the refusal", lambda: "is its disk mounted?" in self.journals(), 20)
+        self.repeat(f"{host} umount /var/lib/loglog")
+        self.shell(f"{host} rm /root/pid && {host} systemctl restart --no-block loglogd")
+        self.repeat("loglog status --check")
+        self.assertEqual(self.out("loglog read"), "first\n")
+
+
 class Compose(Hosts):
     def test_its_settings_serve_the_host_and_containers(self):
         def settings(text):

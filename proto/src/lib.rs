@@ -29,6 +29,7 @@ pub mod seal;
 pub mod service;
 pub mod shown;
 pub mod since;
+pub mod urls;
 pub mod versions;
 pub mod walk;
 pub mod window;

@@ -8,6 +8,7 @@ use config::{Environment, File, FileFormat, Map, Source};
 use loglog_actors::NodeOptions;
 use loglog_platform::path::{Meant, meant, unquoted};
 use loglog_platform::text;
+use loglog_proto::urls;
 use serde::Serialize;
 use toml::de::DeTable;
 use toml::{Table, Value};
@@ -115,7 +116,7 @@ impl Sources {
         effective.lay_over(environment.collect(), |key| Layer::Variable(variable(key)))?;
         for assignment in &self.set {
             let Some((key, text)) = assignment.split_once('=') else {
-                return Err(ConfigError::Flag { found: assignment.clone() });
+                return Err(ConfigError::Flag { found: urls::hidden(assignment).into() });
             };
             let value = (key.trim().to_owned(), Value::String(text.to_owned()));
             effective.lay_over(vec![value], |_| set.clone())?;
@@ -278,6 +279,11 @@ impl Effective {
     ) -> Result<(), ConfigError> {
         for (key, value) in values {
             let layer = layer_of(&key);
+            if PATHS.contains(&&*key) && urls::has_secret(&value.to_string()) {
+                let value = urls::hidden(&value.to_string()).replace('"', "");
+                let problem = urls::HAS_SECRET.to_owned();
+                return Err(ConfigError::BadValue { key, value, layer, problem });
+            }
             let mut all = self.sections();
             let (section, name) = key.split_once('.').unwrap_or((&key, ""));
             let Some(place) = all.get_mut(section).and_then(|keys| keys.get_mut(name)) else {

@@ -82,9 +82,16 @@ pub fn backup(from: &Path, to: &Path) -> Result<VerifyReport, BackupError> {
 /// volume may have a `lost+found`.
 pub(crate) fn begin(vfs: &dyn Vfs, to: &Path) -> Result<(), BackupError> {
     vfs.create_dir_all(to).meant("create", to)?;
-    match vfs.list(to).meant("list", to)?.iter().all(|name| Name::of(name) == Name::Foreign) {
-        true => Ok(()),
-        false => Err(BackupError::HasLog { path: to.to_owned() }),
+    let is_harmless = |name: &std::ffi::OsString| match Name::of(name) {
+        Name::Foreign => true,
+        // A node that has refused to begin a log there leaves this behind.
+        Name::Lock => vfs.try_lock_dir(to).is_ok(),
+        _ => false,
+    };
+    if vfs.list(to).meant("list", to)?.iter().all(is_harmless) {
+        Ok(())
+    } else {
+        Err(BackupError::HasLog { path: to.to_owned() })
     }
 }
 

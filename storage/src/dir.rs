@@ -91,6 +91,28 @@ impl DataDir {
         self.vfs.exists(&meta).meant("look for", &meta)
     }
 
+    /// Whether its node has begun to form a cluster with others.
+    pub fn is_forming(&self) -> Result<bool, IoFailure> {
+        let path = self.path.join(names::FORMING);
+        self.vfs.exists(&path).meant("look for", &path)
+    }
+
+    /// Whether an operator has marked it as the place for a new log.
+    pub fn is_marked_new(&self) -> Result<bool, IoFailure> {
+        let path = self.path.join(names::NEW);
+        self.vfs.exists(&path).meant("look for", &path)
+    }
+
+    /// Removes that mark, which counts for one log.
+    pub fn unmark_new(&self) -> Result<(), IoFailure> {
+        if self.is_marked_new()? {
+            let path = self.path.join(names::NEW);
+            self.vfs.remove(&path).meant("remove", &path)?;
+            self.vfs.sync_dir(&self.path).meant("sync", &self.path)?;
+        }
+        Ok(())
+    }
+
     /// The node's identity, without opening the log or changing anything.
     pub fn peek(&self) -> Result<MetaState, OpenError> {
         Ok(Meta::peek(&*self.vfs, &self.path.join(names::META))?.0)

@@ -15,6 +15,8 @@ pub(crate) const META_TEMPORARY: &str = "meta.tmp";
 /// A new node's incarnation, until `meta` holds it.
 pub(crate) const FORMING: &str = "forming";
 pub(crate) const FORMING_TEMPORARY: &str = "forming.tmp";
+/// An operator's permission to begin one log in this directory.
+pub(crate) const NEW: &str = "new";
 /// The members that have taken a new node in.
 pub(crate) const INTRODUCTION: &str = "introduction";
 /// The entries of `cluster.nodes` that count no more.

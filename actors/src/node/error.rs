@@ -34,11 +34,28 @@ pub enum NodeError {
     )]
     Thread(io::Error),
     /// The data directory has no log, and none may be made.
-    #[error("there is no log in {}: is its disk mounted? data.create = true begins a new \
-        one", path.display())]
+    #[error(
+        "there is no log in {0}: is its disk mounted? If the log is lost, restore it, or replace \
+         this member of its cluster. To let the node begin with this empty directory, create the \
+         file {0}/new",
+        path.display()
+    )]
     NoLog {
         /// The data directory.
         path: PathBuf,
+    },
+    /// The data directory has no log, and the node's archive has one.
+    #[error(
+        "there is no log in {}, but {place} has one: is the disk mounted? If the log is lost, run \
+         `loglog restore`, or replace this member of its cluster with cluster.join = true. For a \
+         new log, set a new archive.url",
+        path.display()
+    )]
+    LogElsewhere {
+        /// The data directory.
+        path: PathBuf,
+        /// Where the log is.
+        place: String,
     },
     /// The node is to join a cluster, and knows no node that it may believe (S22).
     #[error(

@@ -1,5 +1,9 @@
 //! Makes a new log in an empty directory: alone, with a static cluster, or to be taken in.
 
+use std::sync::Arc;
+use std::time::Duration;
+
+use loglog_proto::health::Trouble;
 use loglog_proto::{ClusterId, Incarnation, Length};
 use loglog_storage::DataDir;
 use rand::Rng;
@@ -10,9 +14,70 @@ use super::error::NodeError;
 use super::{formation, genesis};
 use crate::access::SharedAccess;
 use crate::connection::client_socket::ClientSockets;
+use crate::parts::Part;
 use crate::peer::port::PeerPort;
 use crate::settings::NodeSettings;
 use crate::view::LogView;
+
+/// The wait before a part is asked again for an earlier log. Object stores charge for each request.
+const ASK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Refuses an empty directory if the node must have had a log, since its disk may not be mounted.
+/// Appends would then go into a new log, which the disk hides once it is back.
+pub(super) async fn check_is_first(
+    settings: &NodeSettings,
+    dir: &DataDir,
+    parts: &[Arc<dyn Part>],
+    (clients, view, access): (&ClientSockets, &LogView, &SharedAccess),
+) -> Result<(), NodeError> {
+    let path = settings.data.dir.clone();
+    if !settings.data.create && !dir.is_marked_new()? {
+        return Err(NodeError::NoLog { path });
+    }
+    // A node that joins begins no log. One that forms has asked before, and the others may have
+    // begun the archive since.
+    if settings.cluster.join || dir.is_forming()? {
+        return Ok(());
+    }
+    tokio::select! {
+        biased;
+        found = find_earlier_log(parts, view) => match found {
+            Some(place) => Err(NodeError::LogElsewhere { path, place }),
+            None => Ok(()),
+        },
+        never = formation::turn_away(clients, view, access) => match never {},
+    }
+}
+
+async fn find_earlier_log(parts: &[Arc<dyn Part>], view: &LogView) -> Option<String> {
+    let tell = |why: &str| {
+        let problem =
+            format!("this node has no log, and begins one only if its archive has none: {why}");
+        let cure = "check the store, archive.url, and the credentials in this daemon's environment";
+        view.publish_wait(Trouble::warning("new_log_waits", "log", problem, cure));
+    };
+    for part in parts {
+        loop {
+            let mut asking = part.find_earlier_log();
+            // A store that is down is tried for long before the request fails.
+            let answer = match tokio::time::timeout(ASK_INTERVAL, &mut asking).await {
+                Ok(answer) => answer,
+                Err(_) if view.waits_for().is_some() => asking.await,
+                Err(_) => {
+                    tell("the store has not answered yet");
+                    asking.await
+                }
+            };
+            match answer {
+                Ok(None) => break,
+                Ok(found) => return found,
+                Err(why) => tell(&why),
+            }
+            actix_rt::time::sleep(ASK_INTERVAL).await;
+        }
+    }
+    None
+}
 
 /// Makes an empty directory this node's. A static cluster forms with the peer port open: that port
 /// is given back then.
@@ -24,9 +89,6 @@ pub(super) async fn form(
     (clients, view, access): (&ClientSockets, &LogView, &SharedAccess),
     log: &Logger,
 ) -> Result<Option<PeerPort>, NodeError> {
-    if !settings.data.create {
-        return Err(NodeError::NoLog { path: settings.data.dir.clone() });
-    }
     let mut peers = None;
     let state = if settings.cluster.nodes.len() > 1 && !settings.cluster.join {
         let cluster =

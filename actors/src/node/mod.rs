@@ -739,8 +739,11 @@ impl Node {
         if !dir.is_formed()? {
             // Before anybody hears of this node: what has segments and no `meta` is no new node.
             dir.check_new()?;
-            peers = form(settings, &dir, port, &mut rng, (&sockets, &view, &access), &log).await?;
+            let waiting = (&*sockets, &*view, &access);
+            first_start::check_is_first(settings, &dir, &options.parts, waiting).await?;
+            peers = form(settings, &dir, port, &mut rng, waiting, &log).await?;
         }
+        dir.unmark_new()?;
         let known = dir.peek().map_err(RecoveryError::Open)?;
         if known.node != settings.node.id {
             let (path, expected, found) = (settings.data.dir.clone(), settings.node.id, known.node);

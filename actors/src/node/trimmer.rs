@@ -111,7 +111,11 @@ async fn trim(
     let view = &services.state.view;
     // Taken first, so that the cursors are at least as new.
     let end = view.committed();
-    let known = services.order(AdminRequest::Cursors).await?;
+    let mut known = services.order(AdminRequest::Cursors).await?;
+    // Health, metrics and messages show these names.
+    for it in &mut known.names {
+        it.name = loglog_proto::urls::shown_cursor(&it.name).into();
+    }
     let now = known.clock_ms.map(Duration::from_millis);
     let (is_full, leeway) =
         view.consensus().map(|it| (it.is_majority_full, it.leeway)).unwrap_or_default();

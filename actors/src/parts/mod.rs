@@ -55,6 +55,12 @@ pub trait Part: fmt::Debug + Send + Sync {
         false
     }
 
+    /// Where it finds a log that this node may have had, if anywhere. A node without a log asks
+    /// before it begins one, and asks again after an error.
+    fn find_earlier_log(&self) -> LocalBoxFuture<'_, Result<Option<String>, String>> {
+        Box::pin(async { Ok(None) })
+    }
+
     /// What must be done before any part runs, and before this node trims.
     fn prepare(&self, _host: Host) -> LocalBoxFuture<'_, ()> {
         Box::pin(async {})

@@ -6,8 +6,10 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use clap::builder::{PathBufValueParser, TypedValueParser as _};
+use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, ArgMatches, Command, Parser};
 use loglog_platform::path::{meant, unquoted};
+use loglog_proto::urls;
 
 use crate::tell;
 
@@ -16,8 +18,27 @@ const ARCHIVE: &str = "url";
 
 /// The arguments of this process, and how each was given.
 pub fn parse<P: Parser>() -> Result<(P, ArgMatches), clap::Error> {
-    let matches = with_paths(P::command()).try_get_matches()?;
+    let matches = with_paths(P::command()).try_get_matches().map_err(without_secrets)?;
     Ok((P::from_arg_matches(&matches)?, matches))
+}
+
+/// Keeps an error from quoting the credentials in a URL.
+pub fn without_secrets(mut error: clap::Error) -> clap::Error {
+    for kind in [ContextKind::InvalidArg, ContextKind::InvalidValue, ContextKind::InvalidSubcommand]
+    {
+        if let Some(ContextValue::String(text)) = error.get(kind)
+            && urls::has_secret(text)
+        {
+            error.insert(kind, ContextValue::String(urls::hidden(text).into()));
+            error.remove(ContextKind::Suggested);
+        }
+    }
+    error
+}
+
+/// Refuses a text in which a URL has credentials or a query.
+pub fn no_secret(written: &str) -> Result<String, &'static str> {
+    if urls::has_secret(written) { Err(urls::HAS_SECRET) } else { Ok(written.to_owned()) }
 }
 
 fn with_paths(command: Command) -> Command {
@@ -48,6 +69,7 @@ fn is_blank(value: &OsStr) -> bool {
 
 /// The path that is meant. A warning goes to standard error.
 pub(crate) fn path(written: &Path) -> Result<PathBuf, String> {
+    no_secret(&written.to_string_lossy())?;
     let meant = meant(written)?;
     if let Some(warning) = meant.warning {
         tell!("loglog: {warning}");

@@ -85,6 +85,7 @@ pub fn token() -> Outcome<Option<Token>> {
 
 /// Endpoints as people write them, separated by commas and with the paths that are meant.
 pub fn with_commas(written: &str) -> Result<String, String> {
+    arguments::no_secret(written)?;
     let meant = |address: &str| {
         let node = address.trim_end_matches('/');
         let has_port = node.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
@@ -121,6 +122,7 @@ pub struct Endpoints {
         global = true,
         value_name = "HOST:PORT,…",
         env = "LOGLOG_ENDPOINTS",
+        hide_env_values = true,
         default_value = DEFAULT,
         value_parser = with_commas
     )]

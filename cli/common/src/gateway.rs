@@ -23,6 +23,7 @@ pub struct LogArgs {
         long,
         value_name = "HOST:PORT,…",
         env = "LOGLOG_ENDPOINTS",
+        hide_env_values = true,
         default_value = "127.0.0.1:19194",
         value_parser = crate::connect::with_commas
     )]

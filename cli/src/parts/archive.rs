@@ -283,6 +283,14 @@ impl Part for Archiving {
         true
     }
 
+    fn find_earlier_log(&self) -> LocalBoxFuture<'_, Result<Option<String>, String>> {
+        Box::pin(async move {
+            let has_archive =
+                loglog_archive::has_archive(&self.url).await.map_err(|it| it.cause())?;
+            Ok(has_archive.then(|| format!("the archive {}", self.url)))
+        })
+    }
+
     /// A new archive needs all that the log has, and after a restore most of that is due for a trim.
     fn prepare(&self, host: Host) -> LocalBoxFuture<'_, ()> {
         Box::pin(async move {

@@ -11,12 +11,24 @@ case ${1-} in
 esac
 etc=/etc/loglog unit=loglogd
 [ ! -f second ] || etc=/etc/loglog/second unit=loglogd-second
+# With cluster.join, the check also passes for a node that is not yet in cluster.nodes.
+settings=$(loglogd --config loglogd.toml --set cluster.join=true --print-config)
+setting() {
+    printf '%s\n' "$settings" | sed -n "/^\[$1\]/,/^\$/s/^$2 = \"\([^\"]*\)\".*/\1/p"
+}
+cluster=$(setting cluster id) data=$(setting data dir)
+install -d -o loglog -m 700 /var/lib/loglog
+# The file `new` lets the node begin with an empty directory once. If this host has had the cluster
+# before, the directory is empty because its disk is missing, and only --join allows that.
+if [ "${1-}" = --join ] || { [ $# = 0 ] && ! grep -qsF "${cluster:?}" "$etc/loglogd.toml"; }; then
+    install -d -o loglog -m 700 "${data:?}"
+    install -o loglog -m 600 /dev/null "$data/new"
+fi
 install -D -o loglog -m 600 -t "$etc/tls" tls/*
 install -o loglog -m 600 -t "$etc" loglogd.toml access.toml
 if [ -f environment ]; then
     install -o loglog -m 600 -t "$etc" environment
 fi
-install -d -o loglog -m 700 /var/lib/loglog
 if [ -f archive-folder ]; then
     folder=$(cat archive-folder)
     install -d -o loglog -m 700 "$folder"

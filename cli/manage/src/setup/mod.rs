@@ -255,7 +255,7 @@ impl Args {
             "# /usr/share/doc/loglog/default.toml explains every key.\n\n\
              [cluster]\nid = \"{cluster}\"\nnodes = [\n{nodes}]\njoin = {joins}\n\n\
              [node]\nid = {node}\n\n\
-             [data]\ndir = \"/var/lib/loglog/{cluster}\"\n\n\
+             [data]\ndir = \"/var/lib/loglog/{cluster}\"\ncreate = false\n\n\
              [listen]\nclient = \"{all}:{client}\"\npeer = \"{all}:{peer}\"\n\
              admin = \"{all}:{admin}\"\n\n\
              [tls]\ndir = \"{etc}/tls\"\n\n\

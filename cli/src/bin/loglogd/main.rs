@@ -27,7 +27,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const EXIT_USAGE: u8 = 2;
 
 fn main() -> ExitCode {
-    let args = match DaemonArgs::try_parse() {
+    let args = match DaemonArgs::try_parse().map_err(loglog_cli_common::arguments::without_secrets)
+    {
         Ok(args) => args,
         Err(error) if error.use_stderr() => error.exit(),
         // For --help and --version.

@@ -2,6 +2,8 @@
 
 mod archive;
 mod copy;
+mod credentials;
+mod first_start;
 mod readers;
 mod signals;
 mod stores;
