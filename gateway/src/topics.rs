@@ -30,6 +30,10 @@ pub trait Topics: Send + Sync {
     /// The first page of `offsets`, which may reach beyond the partition's end.
     fn read(&self, owner: Owner, id: SequenceId, offsets: Range<i64>) -> Reading<'_, Messages>;
 
+    /// Tells the batch that has the offset before `at` from any that had it before a restore.
+    /// `None` if that batch is deleted, or while a gateway may run that would refuse the lineage.
+    fn lineage(&self, id: SequenceId, at: i64) -> Reading<'_, Option<u64>>;
+
     /// Waits until the offset `at` can be read.
     fn wait(&self, id: SequenceId, at: i64) -> Reading<'_, ()>;
 }

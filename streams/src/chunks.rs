@@ -30,11 +30,14 @@ pub(crate) struct Head {
     /// Whether the log has switched to version 4. With this field, 0.2.0 refuses a checkpoint.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_subjects: bool,
+    /// The same for version 5 and 0.3.0. It is never set without the field before it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_lineages: bool,
 }
 
 impl Head {
     pub(crate) const fn new(takes_unmarked: bool) -> Self {
-        Self { takes_unmarked, reads: Vec::new(), has_subjects: false }
+        Self { takes_unmarked, reads: Vec::new(), has_subjects: false, has_lineages: false }
     }
 
     /// The fork at `at` has read the log from offset `oldest` on.

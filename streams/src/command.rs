@@ -6,6 +6,8 @@ use bytes::Bytes;
 use loglog_client::checkpoint::streams_magic;
 use serde::{Deserialize, Serialize};
 
+use crate::offsets::OffsetPair;
+
 const MAGIC: &[u8] = &streams_magic(1);
 /// Version 2 is written only for a command with a condition, since released gateways skip it.
 const MAGIC_2: &[u8] = &streams_magic(2);
@@ -90,12 +92,13 @@ pub(crate) type TrashKey = (u64, u64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Expected {
     Tag {
+        /// The lineage of its end, or its id if that has none.
         id: u64,
         tail: u64,
         is_closed: bool,
     },
-    /// Both halves of the offset at its end.
-    Tail((u64, u64)),
+    /// The offset at its end.
+    Tail(OffsetPair),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -117,8 +120,8 @@ pub(crate) enum Lifetime {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Fork {
     pub(crate) source: String,
-    /// Both halves of an offset. `None` for the source's tail.
-    pub(crate) position: Option<(u64, u64)>,
+    /// `None` for the source's tail.
+    pub(crate) position: Option<OffsetPair>,
     /// Bytes or JSON messages that it takes of the append at that position.
     pub(crate) further: u64,
 }

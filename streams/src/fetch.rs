@@ -13,6 +13,7 @@ use crate::chunks::{self, stream_id};
 use crate::command::{Fork, Format};
 use crate::error::StoreError;
 use crate::gateway::Gateway;
+use crate::lineages;
 use crate::pages::{ADVANCE_BYTES_MAX, Advance, PAGE_BYTES, View};
 use crate::replays::Replays;
 use crate::rules::Stream;
@@ -228,11 +229,14 @@ impl Gateway {
         owner: Owner,
         fork: &Fork,
     ) -> Result<ForkBase, FetchError> {
-        let found = self.store.read(|view| view.at_path(&fork.source))?.and_then(|source| {
-            Some((source.position(fork.position.unwrap_or((source.family, source.tail)))?, source))
-        });
-        let Some((position, source)) = found else { return Ok(ForkBase::default()) };
         let mut base = ForkBase::default();
+        let Some(source) = self.store.read(|view| view.at_path(&fork.source))? else {
+            return Ok(base);
+        };
+        let offset = lineages::fork_offset(fork, &source);
+        let Some(position) = lineages::position(&self.store, &source, offset)? else {
+            return Ok(base);
+        };
         let mut fetch = async |range: Range<u64>| {
             let fetched = match self.fetch_once(owner, (source.id, range), Portion::All).await {
                 Err(FetchError::Missing) => Fetched::default(),

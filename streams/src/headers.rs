@@ -5,8 +5,8 @@ use hyper::http::request::Parts;
 use hyper::{HeaderMap, StatusCode, Version};
 
 use crate::command::{Append, Create, Fork, Lifetime, Producer, Progress, TEXT_BYTES_MAX};
+use crate::offsets::StreamOffset;
 use crate::reply::Failure;
-use crate::rules::Rejection;
 
 /// The protocol's numbers are exact in JavaScript.
 const NUMBER_MAX: u64 = (1 << 53) - 1;
@@ -35,15 +35,6 @@ fn number(headers: &HeaderMap, name: &str) -> Result<Option<u64>, Failure> {
     let number = text.parse().ok().filter(|it: &u64| *it <= NUMBER_MAX && it.to_string() == text);
     let wrong = || Failure::bad(format!("{name} is '{text}': send a plain number below 2^53"));
     number.map(Some).ok_or_else(wrong)
-}
-
-/// The family of streams that an offset belongs to, and the position that it names.
-pub(crate) fn parse_offset(offset: &str) -> Result<(u64, u64), Rejection> {
-    let halves = if offset == "-1" { Some(("0", "0")) } else { offset.split_once('_') };
-    let number = |digits: &str| digits.parse().ok().filter(|_| !digits.starts_with('+'));
-    halves
-        .and_then(|(family, position)| number(family).zip(number(position)))
-        .ok_or(Rejection::Position)
 }
 
 /// The `Location` of the stream that this request makes. A proxy may have changed scheme, host and
@@ -98,7 +89,8 @@ pub(crate) fn create(headers: &HeaderMap) -> Result<Create, Failure> {
         }
         (seconds, None) => seconds.map(Lifetime::Idle),
     };
-    let position = text(headers, "stream-fork-offset")?.map(parse_offset).transpose()?;
+    let offset = text(headers, "stream-fork-offset")?.map(str::parse).transpose()?;
+    let position = offset.map(StreamOffset::pair);
     let further = number(headers, "stream-fork-sub-offset")?;
     let source = text(headers, "stream-forked-from")?.map(str::to_owned);
     if source.is_none() && (position.is_some() || further.is_some()) {

@@ -6,6 +6,7 @@ use loglog_gateway::rows::{Checked, Field, Readable, Rows, Schema};
 use redb::{ReadTransaction, ReadableTable};
 
 use crate::error::{Damage, StoreError};
+use crate::lineages::Lineage;
 use crate::rules::Stream;
 
 /// A stream's id, and the position at which a chunk of it ends.
@@ -14,7 +15,7 @@ type ChunkKey = (u64, u64);
 type ChunkValue = (u64, bool);
 
 pub(crate) const PATHS: Schema<String, u64> = Schema::new("paths");
-/// A [`Stream`] in MessagePack, by its id.
+/// A [`Stream`] in MessagePack, and its newest lineage if it has one, by its id.
 pub(crate) const STREAMS: Schema<u64, Stream> = Schema::new("streams");
 pub(crate) const CHUNKS: Schema<ChunkKey, ChunkValue> = Schema::new("chunks");
 /// The data of an entry, by its offset in the log.
@@ -38,9 +39,17 @@ pub(crate) type View = Pages<Readable>;
 impl Field for Stream {
     fn put(&self, bytes: &mut Vec<u8>) {
         rmp_serde::encode::write(bytes, self).expect("a vector takes every stream");
+        if let Some(Lineage { id, from }) = self.lineage {
+            (id, from).put(bytes);
+        }
     }
     fn take(bytes: &mut &[u8]) -> Option<Self> {
-        rmp_serde::from_slice(std::mem::take(bytes)).ok()
+        let mut stream: Self = rmp_serde::from_read(&mut *bytes).ok()?;
+        if !bytes.is_empty() {
+            let (id, from) = Field::take(bytes)?;
+            stream.lineage = Some(Lineage { id, from });
+        }
+        Some(stream)
     }
 }
 

@@ -3,6 +3,7 @@
 use hyper::http::request::Parts;
 
 use crate::headers;
+use crate::offsets::StreamOffset;
 use crate::reply::Failure;
 
 /// Where a read with `last` begins, unless no message lies before that.
@@ -12,8 +13,8 @@ const LAST_MAX: usize = 10_000;
 
 pub(crate) struct Query<'a> {
     pub(crate) start: Start,
-    /// Both halves of the offset from which [`Start::Last`] counts back. The read ends there.
-    pub(crate) before: Option<(u64, u64)>,
+    /// The offset from which [`Start::Last`] counts back. The read ends there.
+    pub(crate) before: Option<StreamOffset>,
     pub(crate) live: Option<Live>,
     pub(crate) cursor: Option<u64>,
     /// The tags of the answers that the client has. `None` if no cache may keep this answer.
@@ -23,8 +24,7 @@ pub(crate) struct Query<'a> {
 #[derive(Clone, Copy)]
 pub(crate) enum Start {
     Beginning,
-    /// Both halves of an offset.
-    At((u64, u64)),
+    At(StreamOffset),
     /// So many messages before the end, and at least one.
     Last(usize),
     Now,
@@ -65,9 +65,9 @@ impl<'a> Query<'a> {
             }
             (None | Some("-1"), _) => Start::Beginning,
             (Some("now"), _) => Start::Now,
-            (Some(offset), _) => Start::At(headers::parse_offset(offset)?),
+            (Some(offset), _) => Start::At(offset.parse()?),
         };
-        let before = parameter("before")?.as_deref().map(headers::parse_offset).transpose()?;
+        let before = parameter("before")?.as_deref().map(str::parse).transpose()?;
         if before.is_some() && (live.is_some() || !matches!(start, Start::Last(_))) {
             return Err(Failure::bad(
                 "send before with last=1 or more, and without offset and live",

@@ -18,11 +18,12 @@ use crate::connections::Direction;
 use crate::gateway::{Gateway, command};
 use crate::live::{self, Control, next_cursor};
 use crate::memory::Memory;
+use crate::offsets::StreamOffset;
 use crate::pages::PAGE_BYTES;
 use crate::query::{Live, PREVIOUS_HEADER, Query, Start};
 use crate::reply::{Failure, Reply};
 use crate::rules::{Rejection, Stream};
-use crate::{paths, senders, version};
+use crate::{lineages, paths, senders, version};
 
 /// About the most that one response has, since clients hold it in memory.
 const RESPONSE_BYTES: u64 = 16 << 20;
@@ -38,8 +39,8 @@ pub(crate) async fn head(
     let stream = find(gateway, path, permit).await?;
     let config = &stream.config;
     let reply = Reply::new(StatusCode::OK)
-        .ending_at(stream.offset(stream.tail), config.is_closed)
-        .with("etag", version::tag(&stream, 0, stream.tail))
+        .ending_at(stream.end(), config.is_closed)
+        .with("etag", version::tag(&stream, 0, stream.end()))
         .with_some(senders::HEADER, stream.authorship.has_senders.then_some(true))
         .with("content-type", &config.content_type);
     Ok(match config.lifetime {
@@ -67,7 +68,10 @@ pub(crate) async fn get(
     let at = match (start, before) {
         (Start::Beginning, _) => 0,
         (Start::At(offset), _) | (_, Some(offset)) => {
-            stream.position(offset).ok_or(Rejection::Recreated)?
+            let found = lineages::position(&gateway.store, &stream, offset.pair())?;
+            // A restore may have cut the lineage short.
+            let is_kept = |at: &u64| offset.lineage.is_none() || *at <= stream.tail;
+            found.filter(is_kept).ok_or(Rejection::OtherData)?
         }
         (Start::Last(_) | Start::Now, None) => stream.tail,
     };
@@ -84,7 +88,7 @@ pub(crate) async fn get(
             // A line that is longer than a response comes in parts, or no page would get past it.
             reader.at = at.saturating_sub(RESPONSE_BYTES);
         }
-        previous = (reader.at > 0).then(|| reader.stream.offset(reader.at));
+        previous = (reader.at > 0).then(|| reader.offset(reader.at)).transpose()?;
     }
     let has_senders = reader.stream.authorship.has_senders;
     let reply = match live {
@@ -95,7 +99,7 @@ pub(crate) async fn get(
             reader.permit.check()?;
             let reply = match reader.at < reader.stream.tail {
                 true => reader.respond(cached, None).await?,
-                false => reader.reply(StatusCode::NO_CONTENT, at),
+                false => reader.reply(StatusCode::NO_CONTENT, reader.offset(at)?),
             };
             reply.with("stream-cursor", next_cursor(cursor))
         }
@@ -240,10 +244,13 @@ impl Reader {
         Ok(page)
     }
 
-    fn reply(&self, status: StatusCode, end: u64) -> Reply {
-        let is_at_tail = end == self.stream.tail;
-        let reply = Reply::new(status)
-            .ending_at(self.stream.offset(end), is_at_tail && self.stream.config.is_closed);
+    fn offset(&self, position: u64) -> Result<StreamOffset, Failure> {
+        Ok(lineages::offset(&self.gateway.store, &self.stream, position)?)
+    }
+
+    fn reply(&self, status: StatusCode, end: StreamOffset) -> Reply {
+        let is_at_tail = end.position == self.stream.tail;
+        let reply = Reply::new(status).ending_at(end, is_at_tail && self.stream.config.is_closed);
         reply.with_some("stream-up-to-date", is_at_tail.then_some(true))
     }
 
@@ -258,9 +265,10 @@ impl Reader {
         if end - from > RESPONSE_BYTES {
             end = from + RESPONSE_BYTES + self.page(from + RESPONSE_BYTES, end).await?.len() as u64;
         }
-        let mut reply = self.reply(StatusCode::OK, end);
+        let next = self.offset(end)?;
+        let mut reply = self.reply(StatusCode::OK, next);
         if let Some(known) = cached {
-            reply = reply.tagged(&version::tag(&self.stream, from, end), known, &self.permit);
+            reply = reply.tagged(&version::tag(&self.stream, from, next), known, &self.permit);
             if reply.is_unmodified() {
                 return Ok(reply);
             }
@@ -336,7 +344,7 @@ impl Reader {
                 String::from_utf8_lossy(&page).into_owned()
             }
         };
-        let (next, is_closed) = (self.stream.offset(self.at), self.is_done());
+        let (next, is_closed) = (self.offset(self.at)?.to_string(), self.is_done());
         let is_up_to_date = self.at + self.held == self.stream.tail;
         Ok(live::event(&text, Control { next, is_up_to_date, is_closed, cursor }))
     }

@@ -17,6 +17,7 @@ use loglog_ingress::console::Refused;
 use crate::access::Permit;
 use crate::error::StoreError;
 use crate::fetch::FetchError;
+use crate::offsets::StreamOffset;
 use crate::rules::Rejection;
 use crate::version;
 
@@ -43,7 +44,7 @@ impl Reply {
     }
 
     /// Says where to read next, and whether the stream is closed there.
-    pub(crate) fn ending_at(self, offset: String, is_closed: bool) -> Self {
+    pub(crate) fn ending_at(self, offset: StreamOffset, is_closed: bool) -> Self {
         self.with("stream-next-offset", offset)
             .with_some("stream-closed", is_closed.then_some(true))
     }
@@ -148,7 +149,13 @@ impl Failure {
                 reply.with("etag", tag).ending_at(tail, is_closed)
             }
             (Some(Rejection::Fenced { epoch }), _) => reply.with("producer-epoch", epoch),
-            (Some(Rejection::Gap { expected, received }), _) => reply
+            (
+                Some(
+                    Rejection::Gap { expected, received }
+                    | Rejection::TakenSequence { expected, received },
+                ),
+                _,
+            ) => reply
                 .with("producer-expected-seq", expected)
                 .with("producer-received-seq", received),
             (_, StatusCode::UNAUTHORIZED) => reply.with("www-authenticate", "Bearer"),
@@ -163,7 +170,7 @@ impl From<Rejection> for Failure {
     fn from(refusal: Rejection) -> Self {
         let status = match refusal {
             Rejection::Missing | Rejection::Purged => StatusCode::NOT_FOUND,
-            Rejection::Deleted | Rejection::Recreated => StatusCode::GONE,
+            Rejection::Deleted | Rejection::OtherData => StatusCode::GONE,
             Rejection::Fenced { .. } => StatusCode::FORBIDDEN,
             Rejection::EpochStart | Rejection::Position | Rejection::TooDeep => {
                 StatusCode::BAD_REQUEST
@@ -177,6 +184,7 @@ impl From<Rejection> for Failure {
             | Rejection::OtherType(_)
             | Rejection::Closed { .. }
             | Rejection::OutOfOrder(_)
+            | Rejection::TakenSequence { .. }
             | Rejection::Gap { .. } => StatusCode::CONFLICT,
         };
         Self { status, message: refusal.to_string(), refusal: Some(refusal) }

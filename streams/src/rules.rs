@@ -5,6 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::command::{
     Action, Append, Command, Create, Expected, Format, Lifetime, Progress, Subject, media_type,
 };
+use crate::lineages::{self, Lineage};
+use crate::offsets::StreamOffset;
 use crate::version;
 
 /// A read adds this fraction of the time to live, so that not every read needs an entry.
@@ -36,6 +38,9 @@ pub(crate) struct Stream {
     /// It is left out where it is empty, so a store before version 4 has the rows of 0.2.0.
     #[serde(default, skip_serializing_if = "Authorship::is_empty")]
     pub(crate) authorship: Authorship,
+    /// `None` until it is created or gains bytes in version 5.
+    #[serde(skip)]
+    pub(crate) lineage: Option<Lineage>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -82,9 +87,9 @@ pub(crate) enum Rejection {
     #[error("the stream, or the fork's source, differs in Stream-Senders: HEAD shows it")]
     OtherSenders,
     #[error("the stream is closed")]
-    Closed { tail: String },
+    Closed { tail: StreamOffset },
     #[error("the stream has another version than the request expects: read it, and decide again")]
-    OtherVersion { tag: String, tail: String, is_closed: bool },
+    OtherVersion { tag: String, tail: StreamOffset, is_closed: bool },
     #[error("Stream-Seq must sort after the last one, which is {0}")]
     OutOfOrder(String),
     #[error("this producer has begun epoch {epoch}: stop, or take a higher one")]
@@ -93,10 +98,19 @@ pub(crate) enum Rejection {
     EpochStart,
     #[error("Producer-Seq {expected} is missing: send it before {received}")]
     Gap { expected: u64, received: u64 },
+    #[error(
+        "Producer-Seq {received} of this producer was taken from a caller without a name, who may \
+         be another one. Nothing was appended now: unless you have sent this message before, \
+         raise Producer-Epoch and send it with Producer-Seq 0"
+    )]
+    TakenSequence { expected: u64, received: u64 },
     #[error("the stream has no such offset: use one that a response has named")]
     Position,
-    #[error("the offset is of an earlier stream at this path: read from -1")]
-    Recreated,
+    #[error(
+        "the offset is of an earlier stream at this path, or of data that was lost in a restore: \
+         read from -1"
+    )]
+    OtherData,
     #[error("forks are nested too deep: copy the data into a new stream")]
     TooDeep,
     #[error("the body took too long, and nothing was appended: send it again")]
@@ -108,14 +122,19 @@ pub(crate) enum Rejection {
 }
 
 impl Stream {
-    /// The protocol's test suite assumes two numbers of 16 digits, and zeros for the start.
-    pub(crate) fn offset(&self, position: u64) -> String {
-        format!("{:016}_{position:016}", if position == 0 { 0 } else { self.family })
+    /// The offset of a position that has this lineage.
+    pub(crate) const fn offset(&self, position: u64, lineage: Option<u64>) -> StreamOffset {
+        StreamOffset { family: if position == 0 { 0 } else { self.family }, position, lineage }
     }
 
-    /// The position that the halves of an offset name, unless it is of another family.
-    pub(crate) fn position(&self, (family, position): (u64, u64)) -> Option<u64> {
-        (position == 0 || family == self.family).then_some(position)
+    /// The offset of its tail.
+    pub(crate) fn end(&self) -> StreamOffset {
+        self.offset(self.tail, self.lineage.map(|it| it.id))
+    }
+
+    /// Whether a position from its base on has the lineage of its end.
+    pub(crate) fn is_in_newest_lineage(&self, position: u64) -> bool {
+        self.lineage.is_none_or(|it| position >= it.from)
     }
 
     /// Whether a read or a fork may begin at `position`. `None` if only the byte before it tells.
@@ -143,18 +162,23 @@ impl Stream {
 
     /// Checks that it has one of the `expected` versions, if there is such a condition.
     pub(crate) fn check_version(&self, expected: Option<&[Expected]>) -> Result<(), Rejection> {
+        let end = self.end();
         let is_own = |it: &Expected| match *it {
             Expected::Tag { id, tail, is_closed } => {
-                (id, tail, is_closed) == (self.id, self.tail, self.config.is_closed)
+                (id, tail) == (end.lineage.unwrap_or(self.id), self.tail)
+                    && is_closed == self.config.is_closed
             }
-            Expected::Tail(offset) => self.position(offset) == Some(self.tail),
+            Expected::Tail(offset) if end.lineage.is_some() => offset == end.pair(),
+            Expected::Tail(offset @ (_, tail)) => {
+                tail == self.tail && lineages::fits(self, &[None], offset)
+            }
         };
         let holds = expected.is_none_or(|it| it.iter().any(is_own));
         if holds { Ok(()) } else { Err(self.other_version()) }
     }
 
     pub(crate) fn other_version(&self) -> Rejection {
-        let (tag, tail) = (version::tag(self, 0, self.tail), self.offset(self.tail));
+        let (tag, tail) = (version::tag(self, 0, self.end()), self.end());
         Rejection::OtherVersion { tag, tail, is_closed: self.config.is_closed }
     }
 
@@ -235,7 +259,7 @@ impl Stream {
             return is_new;
         }
         if self.config.is_closed {
-            return Err(Rejection::Closed { tail: self.offset(self.tail) });
+            return Err(Rejection::Closed { tail: self.end() });
         }
         if has_data {
             self.check_type(&append.content_type)?;

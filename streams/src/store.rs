@@ -37,9 +37,9 @@ use crate::producers::{PRODUCERS, ProducerRows};
 use crate::rules::{Found, Outcome};
 use crate::tables::{
     Layout, SEQUENCES, TABLES, VERSION_ROW, VERSION_SWITCHED, VERSION_WITH_DATA,
-    VERSION_WITH_SUBJECTS, has_data,
+    VERSION_WITH_LINEAGES, VERSION_WITH_SUBJECTS, has_data,
 };
-use crate::upgrade::{self, SwitchStep};
+use crate::upgrade::{self, SwitchStep, Upgrade};
 use crate::v1;
 
 /// The same for every version, so that an earlier release finds the store and refuses it.
@@ -181,7 +181,9 @@ impl Store {
                         .into_store()
                 }
                 Layout::WithData => Ok(store),
-                Layout::Switched | Layout::WithSubjects => store.load_switched().map(|()| store),
+                Layout::Switched | Layout::WithSubjects | Layout::WithLineages => {
+                    store.load_switched().map(|()| store)
+                }
             }
         })
     }
@@ -265,6 +267,11 @@ impl Store {
     /// Whether the log has switched to version 4.
     pub(crate) fn has_subjects(&self) -> bool {
         self.switched.lock().as_ref().is_some_and(|it| it.head.has_subjects)
+    }
+
+    /// Whether the log has switched to version 5.
+    pub(crate) fn has_lineages(&self) -> bool {
+        self.switched.lock().as_ref().is_some_and(|it| it.head.has_lineages)
     }
 
     /// Apply waits while `look` runs. `None` before the switch.
@@ -426,6 +433,9 @@ impl Store {
         let mut machine = Machine::open(transaction)?;
         let (mut outcomes, head_before) = (Vec::new(), self.switched(|it| Some(it.head.clone())));
         let mut takes_unmarked = head_before.as_ref().map(|it| it.takes_unmarked);
+        if let Some(head) = &head_before {
+            (machine.keeps_deleted, machine.has_lineages) = (head.has_subjects, head.has_lineages);
+        }
         for entry in entries {
             let fork_base = std::mem::take(&mut fork_base);
             if let Some((command, data)) = Command::decode(&entry.payload) {
@@ -437,16 +447,19 @@ impl Store {
                     continue;
                 }
                 if let Some(step) = SwitchStep::of(&command).filter(|_| entry.is_service()) {
-                    if let (SwitchStep::Switch, Some(it)) = (step, &mut *self.switched.lock()) {
+                    if let (SwitchStep::Switch(to), Some(it)) = (step, &mut *self.switched.lock()) {
                         it.head.has_subjects = true;
+                        it.head.has_lineages |= to == Upgrade::Lineages;
+                        (machine.keeps_deleted, machine.has_lineages) =
+                            (true, it.head.has_lineages);
                         machine.delete_all(upgrade::PATH, &mut it.sequences)?;
                     }
                     continue;
                 }
                 let at = entry.offset.get();
                 let data_offset = at + (PREFIX + entry.payload.len() - data.len()) as u64;
-                let located = Located { at, data_offset, command, data, fork_base };
-                machine.keeps_deleted = self.has_subjects();
+                let located =
+                    Located { at, data_offset, term: entry.term, command, data, fork_base };
                 let outcome = machine.apply(&located, takes_unmarked.is_some())?;
                 self.switched.lock().iter_mut().for_each(|it| machine.finish(&located, it));
                 // An empty piece keeps its request alive, and does not answer that.
@@ -593,7 +606,11 @@ fn head<T: ReadableTable<&'static [u8], Checked>>(
 }
 
 const fn version(head: &Head) -> u64 {
-    if head.has_subjects { VERSION_WITH_SUBJECTS } else { VERSION_SWITCHED }
+    match head {
+        Head { has_lineages: true, .. } => VERSION_WITH_LINEAGES,
+        Head { has_subjects: true, .. } => VERSION_WITH_SUBJECTS,
+        _ => VERSION_SWITCHED,
+    }
 }
 
 /// Opens `file` after all its pages were compared with the database's own checksums.
@@ -618,6 +635,7 @@ mod tests {
     use crate::command::{Create, Fork, Producer, Progress};
     use crate::fetch::{Source, locate};
     use crate::gateway::command;
+    use crate::lineages::{self, LINEAGES};
     use crate::rules::Stream;
 
     fn open(dir: &Path) -> Result<Store, StoreError> {
@@ -640,12 +658,15 @@ mod tests {
         Ok(bytes)
     }
 
-    fn apply(store: &Store, payload: bytes::Bytes, fork_base: ForkBase) -> Applied {
+    fn entry(store: &Store, payload: bytes::Bytes) -> Entry {
         let offset = store.state().unwrap().end();
         let (writer, sequence) = (marked(WriterId::new(1)), FIRST_SEQUENCE);
         let (end, term) = (Offset::new(offset.get() + 1000), TermTag::new(1));
-        let entry = Entry { offset, end, term, writer, sequence, time: None, payload };
-        store.apply(&[entry], fork_base).unwrap()
+        Entry { offset, end, term, writer, sequence, time: None, payload }
+    }
+
+    fn apply(store: &Store, payload: bytes::Bytes, fork_base: ForkBase) -> Applied {
+        store.apply(&[entry(store, payload)], fork_base).unwrap()
     }
 
     fn switch(store: &Store) {
@@ -819,6 +840,31 @@ mod tests {
     }
 
     #[test]
+    fn a_stream_keeps_one_lineage_for_each_term_with_bytes_and_none_once_it_is_purged() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(dir.path()).unwrap();
+        switch(&store);
+        create(&store, 7, b"ab");
+        let head =
+            |change: fn(&mut Head)| change(&mut store.switched.lock().as_mut().unwrap().head);
+        head(|it| (it.has_subjects, it.has_lineages) = (true, true));
+        for (term, data) in [(1, "c"), (1, "d"), (2, ""), (3, "ef")] {
+            let payload = command("7", Action::Append(Append::default())).encode(data.as_bytes());
+            let entry = Entry { term: TermTag::new(term), ..entry(&store, payload) };
+            store.apply(&[entry], ForkBase::default()).unwrap();
+        }
+        let stream = store.read(|view| view.at_path("7")).unwrap().unwrap();
+        let offsets = (0..=6).map(|at| lineages::offset(&store, &stream, at).unwrap());
+        let terms: Vec<_> = offsets.map(|it| it.lineage.map(|it| it >> 32)).collect();
+        assert_eq!(terms, [None, None, None, Some(1), Some(1), Some(3), Some(3)]);
+        let count = || LINEAGES.read(&store.snapshot().unwrap()).unwrap().count().unwrap();
+        assert_eq!(count(), 2);
+        run(&store, 7, 0, Action::Delete, &[]);
+        run(&store, 7, 0, Action::Purge(vec![(24 * 3_600_000, stream.id)]), &[]);
+        assert_eq!(count(), 0);
+    }
+
+    #[test]
     fn a_flipped_bit_in_a_row_changes_no_answer_in_silence() {
         flip_bits(true);
     }
@@ -900,11 +946,11 @@ mod tests {
         let store = open(dir.path()).unwrap();
         assert!(!left.exists());
         let transaction = store.database().begin_write().unwrap();
-        VERSION_ROW.write(&transaction).unwrap().insert(&(), &5).unwrap();
+        VERSION_ROW.write(&transaction).unwrap().insert(&(), &6).unwrap();
         transaction.commit().unwrap();
         assert!(matches!(open(dir.path()), Err(StoreError::InUse)));
         drop(store);
-        assert!(matches!(open(dir.path()), Err(StoreError::Later(5))));
+        assert!(matches!(open(dir.path()), Err(StoreError::Later(6))));
     }
 
     /// The CRC is that of `paths`, the key and the id.

@@ -5,6 +5,7 @@ use redb::{ReadTransaction, TableHandle as _};
 
 use crate::apply::{DEADLINES, FORKERS, GARBAGE, KEEPERS, PIECES, TRASH};
 use crate::error::{Damage, StoreError};
+use crate::lineages::LINEAGES;
 use crate::pages::{CHUNKS, DATA, PATHS, STREAMS};
 use crate::producers::PRODUCERS;
 
@@ -12,6 +13,7 @@ use crate::producers::PRODUCERS;
 pub(crate) const VERSION_WITH_DATA: u64 = 2;
 pub(crate) const VERSION_SWITCHED: u64 = 3;
 pub(crate) const VERSION_WITH_SUBJECTS: u64 = 4;
+pub(crate) const VERSION_WITH_LINEAGES: u64 = 5;
 /// Version 1 lacks this table. Later ones must keep it as it is.
 pub(crate) const VERSION_ROW: Schema<(), u64> = Schema::new("version");
 
@@ -22,7 +24,7 @@ pub(crate) const SEQUENCES: Bytes = Schema::new("sequences");
 type Bytes = Schema<Vec<u8>, Vec<u8>>;
 
 /// The tables of the state machine. Checkpoints depend on their order.
-pub(crate) const TABLES: [Bytes; 12] = [
+pub(crate) const TABLES: [Bytes; 13] = [
     Schema::new(PATHS.name),
     Schema::new(STREAMS.name),
     Schema::new(CHUNKS.name),
@@ -35,10 +37,8 @@ pub(crate) const TABLES: [Bytes; 12] = [
     Schema::new(FORKERS.name),
     Schema::new(TRASH.name),
     Schema::new(KEEPERS.name),
+    Schema::new(LINEAGES.name),
 ];
-
-/// The tables that version 4 has added.
-const NEW_IN_4: [&str; 3] = [FORKERS.name, TRASH.name, KEEPERS.name];
 
 /// Whether this table has the streams' data from before the switch.
 pub(crate) fn has_data(table: &str) -> bool {
@@ -52,6 +52,7 @@ pub(crate) enum Layout {
     WithData,
     Switched,
     WithSubjects,
+    WithLineages,
 }
 
 impl Layout {
@@ -64,6 +65,7 @@ impl Layout {
             VERSION_WITH_DATA => Self::WithData,
             VERSION_SWITCHED => Self::Switched,
             VERSION_WITH_SUBJECTS => Self::WithSubjects,
+            VERSION_WITH_LINEAGES => Self::WithLineages,
             later => return Err(StoreError::Later(later)),
         };
         // A write would take a table whose name is damaged for an empty one.
@@ -73,11 +75,13 @@ impl Layout {
 
     /// Those of [`TABLES`] that such a store surely has. They are its first ones.
     pub(crate) fn tables(self) -> impl Iterator<Item = Bytes> {
-        TABLES.into_iter().filter(move |it| match self {
-            Self::Empty | Self::Version1 => false,
-            Self::WithData => it.name != SEQUENCES.name && !NEW_IN_4.contains(&it.name),
-            Self::Switched => !NEW_IN_4.contains(&it.name),
-            Self::WithSubjects => true,
-        })
+        let first_later = match self {
+            Self::Empty | Self::Version1 => Some(PATHS.name),
+            Self::WithData => Some(SEQUENCES.name),
+            Self::Switched => Some(FORKERS.name),
+            Self::WithSubjects => Some(LINEAGES.name),
+            Self::WithLineages => None,
+        };
+        TABLES.into_iter().take_while(move |it| Some(it.name) != first_later)
     }
 }

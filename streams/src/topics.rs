@@ -15,6 +15,7 @@ use crate::access::Permit;
 use crate::appender::ADMISSION_WAIT;
 use crate::live::{self, Control, next_cursor};
 use crate::memory::Memory;
+use crate::offsets::StreamOffset;
 use crate::query::{Live, PREVIOUS_HEADER, Query, Start};
 use crate::reply::{Failure, Reply};
 use crate::rules::Rejection;
@@ -36,6 +37,8 @@ struct Follower {
     named: Named,
     id: SequenceId,
     at: i64,
+    /// The offset that was named last. Naming it again needs no Kafka gateway, which may stop.
+    last_offset: Option<StreamOffset>,
     permit: Permit,
     memory: Arc<Memory>,
     is_stopping: watch::Receiver<bool>,
@@ -68,9 +71,11 @@ pub(crate) async fn get(
     let named = Named { link: link.clone(), topic, index };
     let (id, offsets) = named.find().await?;
     let memory = Arc::clone(memory);
-    let mut follower = Follower { named, id, at: offsets.end, permit, memory, is_stopping };
+    let mut follower =
+        Follower { named, id, at: offsets.end, last_offset: None, permit, memory, is_stopping };
     if head.method == "HEAD" {
-        let reply = Reply::new(StatusCode::OK).ending_at(follower.offset(), false);
+        let reply =
+            Reply::new(StatusCode::OK).ending_at(follower.offset(offsets.end).await?, false);
         return Ok(reply.with("content-type", JSON));
     }
     let (from, older) = if let (Start::Last(count), Some(before)) = (start, before) {
@@ -83,20 +88,25 @@ pub(crate) async fn get(
         (follower.at, None)
     };
     let has_previous = matches!(start, Start::Last(_)) && from > offsets.start;
-    let previous = has_previous.then(|| offset(id, from));
+    let previous = if has_previous { Some(follower.offset(from).await?) } else { None };
     let page = match (older, live, start) {
         (Some(page), ..) => page,
         (_, Some(Live::Events), _) => {
             let reply = follower.events(next_cursor(cursor)).await?;
             return Ok(reply.with_some(PREVIOUS_HEADER, previous));
         }
-        (_, Some(Live::LongPoll), _) => follower.wait_and_read().await?,
+        (_, Some(Live::LongPoll), _) => {
+            // The answer names this offset if the Kafka gateway stops meanwhile.
+            follower.offset(from).await?;
+            follower.wait_and_read().await?
+        }
         (_, None, Start::Now) => follower.no_news(),
         (_, None, _) => follower.read().await?,
     };
+    let next = follower.offset(follower.at).await?;
     let has_no_news = live.is_some() && page.json.is_none() && page.is_up_to_date;
     let mut reply = Reply::new(if has_no_news { StatusCode::NO_CONTENT } else { StatusCode::OK })
-        .ending_at(follower.offset(), false)
+        .ending_at(next, false)
         .with_some(PREVIOUS_HEADER, previous)
         .with_some("stream-up-to-date", page.is_up_to_date.then_some(true))
         .with_some("stream-cursor", live.map(|_| next_cursor(cursor)));
@@ -106,15 +116,11 @@ pub(crate) async fn get(
     let json = page.json.unwrap_or_else(|| "[]".to_owned());
     if let Some(known) = cached {
         // Compaction changes a page only by making it shorter.
-        let (next, length, is_last) = (page.next, json.len(), page.is_up_to_date);
+        let (next, length, is_last) = (next.in_tag(), json.len(), page.is_up_to_date);
         let tag = format!("\"{}-{from}-{next}-{length}-{is_last}\"", id.topic);
         reply = reply.tagged(&tag, known, &follower.permit);
     }
     Ok(if reply.is_unmodified() { reply } else { reply.with("content-type", JSON).body(json) })
-}
-
-fn offset(id: SequenceId, at: i64) -> String {
-    format!("{:016}_{at:016}", id.topic)
 }
 
 impl Named {
@@ -124,8 +130,33 @@ impl Named {
 }
 
 impl Follower {
-    fn offset(&self) -> String {
-        offset(self.id, self.at)
+    async fn lineage(&self, at: i64) -> Result<Option<u64>, Failure> {
+        let id = self.id;
+        Ok(self.named.link.with(|it| async move { it.lineage(id, at).await }).await?)
+    }
+
+    async fn offset(&mut self, at: i64) -> Result<StreamOffset, Failure> {
+        let lineage = match self.last_offset {
+            Some(last) if last.position == at.cast_unsigned() => last.lineage,
+            _ => self.lineage(at).await?,
+        };
+        let offset = StreamOffset { family: self.id.topic, position: at.cast_unsigned(), lineage };
+        Ok(*self.last_offset.insert(offset))
+    }
+
+    /// The position that `offset` names. It is trusted if it has no lineage, or its batch is gone.
+    async fn position(&mut self, offset: StreamOffset, end: i64) -> Result<i64, Failure> {
+        if offset.family != self.id.topic {
+            return Err(Rejection::OtherData.into());
+        }
+        let at = i64::try_from(offset.position).ok().filter(|at| *at <= end);
+        let Some(sent) = offset.lineage else { return Ok(at.ok_or(Rejection::Position)?) };
+        let at = at.ok_or(Rejection::OtherData)?;
+        if self.lineage(at).await?.is_some_and(|own| own != sent) {
+            return Err(Rejection::OtherData.into());
+        }
+        self.last_offset = Some(offset);
+        Ok(at)
     }
 
     async fn seek(&mut self, start: Start, offsets: Range<i64>) -> Result<(), Failure> {
@@ -133,10 +164,7 @@ impl Follower {
         self.at = match start {
             Start::Beginning => offsets.start,
             Start::Now => offsets.end,
-            Start::At((topic, _)) if topic != id.topic => return Err(Rejection::Recreated.into()),
-            Start::At((_, at)) => {
-                i64::try_from(at).ok().filter(|at| *at <= offsets.end).ok_or(Rejection::Position)?
-            }
+            Start::At(offset) => self.position(offset, offsets.end).await?,
             Start::Last(count) => {
                 self.named
                     .link
@@ -205,18 +233,19 @@ impl Follower {
         }
     }
 
-    fn event(&self, Messages { json, is_up_to_date, .. }: Messages, cursor: u64) -> String {
-        let control = Control { next: self.offset(), is_up_to_date, is_closed: false, cursor };
-        live::event(&json.unwrap_or_default(), control)
+    async fn event(&mut self, page: Messages, cursor: u64) -> Result<String, Failure> {
+        let (next, is_up_to_date) = (self.offset(self.at).await?.to_string(), page.is_up_to_date);
+        let control = Control { next, is_up_to_date, is_closed: false, cursor };
+        Ok(live::event(&page.json.unwrap_or_default(), control))
     }
 
     async fn events(mut self, cursor: u64) -> Result<Reply, Failure> {
         let page = self.read().await?;
-        let (first, cache_control) = (self.event(page, cursor), self.permit.cache_control());
+        let (first, cache_control) = (self.event(page, cursor).await?, self.permit.cache_control());
         let later = unfold(self, move |mut follower| async move {
             (!*follower.is_stopping.borrow() && follower.named.link.is_offered()).then_some(())?;
             let page = follower.wait_and_read().await.ok()?;
-            Some((follower.event(page, cursor), follower))
+            Some((follower.event(page, cursor).await.ok()?, follower))
         });
         Ok(live::events(cache_control, first, later))
     }

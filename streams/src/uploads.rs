@@ -16,6 +16,7 @@ use tokio::time::sleep;
 use crate::command::{Action, Command, RequestKey};
 use crate::gateway::{Gateway, command};
 use crate::store::Store;
+use crate::upgrade::Upgrade;
 
 /// Silence is counted in rounds that have reached the log's end, so an outage does not count.
 const ROUND: Duration = Duration::from_secs(1);
@@ -130,7 +131,7 @@ async fn free_silent(gateway: &Arc<Gateway>) -> Infallible {
 fn all_keep_alive(gateway: &Gateway) -> bool {
     gateway.store.is_switched()
         && !gateway.v1.forbids_conditions()
-        && gateway.outdated.lock().is_surely_absent()
+        && gateway.outdated.lock().is_surely_absent(Upgrade::Subjects)
 }
 
 async fn append_all(gateway: &Gateway, commands: &[Command]) -> bool {

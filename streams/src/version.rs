@@ -9,17 +9,18 @@ use hyper::{HeaderMap, Method, StatusCode};
 
 use crate::command::{EXPECTED_MAX, Expected};
 use crate::headers;
+use crate::offsets::StreamOffset;
 use crate::reply::{Failure, Reply};
 use crate::rules::Stream;
 
 /// The `ETag` of the bytes from `from` to `end`. If that is the tail, the tag names the version.
-pub(crate) fn tag(stream: &Stream, from: u64, end: u64) -> String {
-    let state = match (end == stream.tail, stream.config.is_closed) {
+pub(crate) fn tag(stream: &Stream, from: u64, end: StreamOffset) -> String {
+    let state = match (end.position == stream.tail, stream.config.is_closed) {
         (false, _) => "more",
         (true, false) => "open",
         (true, true) => "closed",
     };
-    format!("\"{}-{from}-{end}-{state}\"", stream.id)
+    format!("\"{}-{from}-{}-{state}\"", stream.id, end.in_tag())
 }
 
 /// The versions of which `If-Match` demands one. `None` if any will do.
@@ -91,7 +92,7 @@ fn is_or_extends(sent: &str, own: &str) -> bool {
 fn parse(tag: &str) -> Option<Expected> {
     let tag = bare(tag);
     if let [id, _from, tail, state] = tag.splitn(4, '-').collect::<Vec<_>>()[..] {
-        let (id, tail) = (id.parse().ok()?, tail.parse().ok()?);
+        let (id, tail) = format!("{id}_{tail}").parse().map(StreamOffset::pair).ok()?;
         let is_closed = is_or_extends(state, "closed");
         return (is_closed || is_or_extends(state, "open")).then_some(Expected::Tag {
             id,
@@ -99,7 +100,7 @@ fn parse(tag: &str) -> Option<Expected> {
             is_closed,
         });
     }
-    headers::parse_offset(tag).ok().map(Expected::Tail)
+    tag.parse().map(StreamOffset::pair).ok().map(Expected::Tail)
 }
 
 #[cfg(test)]

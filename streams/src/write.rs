@@ -341,7 +341,7 @@ impl<'a> Upload<'a> {
     async fn finish(mut self, rest: Result<Vec<u8>, Failure>) -> Result<Reply, Failure> {
         let rest = self.permit.check().and(rest)?;
         let about = |status, stream: &Stream| {
-            Reply::new(status).ending_at(stream.offset(stream.tail), stream.config.is_closed)
+            Reply::new(status).ending_at(stream.end(), stream.config.is_closed)
         };
         let created = |status, stream: Stream| {
             about(status, &stream)
@@ -367,7 +367,7 @@ impl<'a> Upload<'a> {
         let outcome = self.gateway.submit_for(&self.permit, &self.command, rest).await?;
         // After a repeat, the present version may have changes that the writer has not seen.
         let tag = match &outcome {
-            Outcome::Created(it) | Outcome::Appended(it, _) => Some(version::tag(it, 0, it.tail)),
+            Outcome::Created(it) | Outcome::Appended(it, _) => Some(version::tag(it, 0, it.end())),
             _ => None,
         };
         let reply = match outcome {

@@ -6,15 +6,18 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use loglog_gateway::rows::Field as _;
 use loglog_gateway::topics::{Messages, Reading, TopicLink, Topics};
 use loglog_ingress::console::Refused;
 use loglog_ingress::{Owner, Quota};
+use loglog_proto::crc32c;
 use serde_json::{Value, json};
 
 use crate::error::Verdict;
 use crate::gateway::Gateway;
 use crate::reads::committed::{Sink, walk};
 use crate::reads::log_reads::Asker;
+use crate::reads::search::candidate;
 use crate::service::Service;
 use crate::state::records::Record;
 use crate::state::topics::PartitionId;
@@ -126,6 +129,27 @@ impl Topics for Served {
         })
     }
 
+    fn lineage(&self, id: PartitionId, at: i64) -> Reading<'_, Option<u64>> {
+        Box::pin(async move {
+            {
+                let replica = self.gateway.replica();
+                let is_deleted = replica.bounds_of(id).is_none_or(|it| at <= it.start);
+                if is_deleted || replica.state.version() < 4 {
+                    return Ok(None);
+                }
+                // The end of a quiet partition needs no read, which might go to the archive.
+                let block = replica.state.sequences.get(id).and_then(|it| it.blocks(at - 1).next());
+                if let Some(it) = block.map(|it| &it.summary).filter(|it| it.last == at - 1) {
+                    return Ok(Some(lineage(it.last_at, it.bytes_so_far, it.timestamp_peak)));
+                }
+            }
+            let Self { gateway, service, .. } = self;
+            let asker = Asker { gateway, service, owner: Owner::SERVER };
+            let row = candidate(asker, id, at - 1..at, i64::MIN).await?;
+            Ok(row.map(|it| lineage(it.at, it.bytes_so_far, it.timestamp_peak)))
+        })
+    }
+
     fn wait(&self, id: PartitionId, at: i64) -> Reading<'_, ()> {
         Box::pin(async move {
             loop {
@@ -137,6 +161,12 @@ impl Topics for Served {
             }
         })
     }
+}
+
+/// Made of those fields of a row that copies and compaction keep. A batch that replaces a lost one
+/// has all three alike only if it has the same place in the log, the same size and the same time.
+fn lineage(entry_at: u64, bytes_so_far: u64, timestamp_peak: i64) -> u64 {
+    u64::from(crc32c(&(bytes_so_far, timestamp_peak).encode())) << 32 ^ entry_at
 }
 
 impl Sink for Vec<i64> {

@@ -4,6 +4,7 @@
 
 mod deletion;
 
+use loglog_client::TermTag;
 use loglog_gateway::blocks::Sequences;
 use loglog_gateway::rows::{Checked, Rows, Schema, Writable};
 use redb::{ReadableTable, WriteTransaction};
@@ -13,6 +14,7 @@ use crate::chunks::{Chunk, Head, Switched, piece_id, stream_id};
 use crate::command::{Action, Append, Command, Create, RequestKey, TrashKey};
 use crate::error::{Damage, StoreError};
 use crate::fetch::ForkBase;
+use crate::lineages::{self, LINEAGES, Lineage, Lineages};
 use crate::pages::{CHUNKS, DATA, PATHS, Pages, STREAMS};
 use crate::producers::{PRODUCERS, ProducerRows, Producers};
 use crate::rules::{Authorship, Outcome, Rejection, Stream};
@@ -43,8 +45,11 @@ pub(crate) struct Machine<'a> {
     garbage: Rows<Writable<'a>, u64, ()>,
     trash: Rows<Writable<'a>, TrashKey, u64>,
     keepers: Rows<Writable<'a>, u64, u64>,
+    lineages: Lineages<Writable<'a>>,
     /// Whether a deleted stream can be brought back, as it can from version 4 on.
     pub(crate) keeps_deleted: bool,
+    /// Whether the log has switched to version 5.
+    pub(crate) has_lineages: bool,
     /// After the switch: changes to sequences that are not made yet.
     steps: Option<Vec<Step>>,
     /// The streams whose readers must look again.
@@ -63,6 +68,7 @@ pub(crate) struct Located<'a> {
     /// The offset of its entry, and that of its data.
     pub(crate) at: u64,
     pub(crate) data_offset: u64,
+    pub(crate) term: TermTag,
     pub(crate) command: Command,
     pub(crate) data: &'a [u8],
     /// After the switch apply cannot read, so a fork comes with this.
@@ -111,7 +117,9 @@ impl<'a> Machine<'a> {
             garbage: GARBAGE.write(transaction)?,
             trash: TRASH.write(transaction)?,
             keepers: KEEPERS.write(transaction)?,
+            lineages: LINEAGES.write(transaction)?,
             keeps_deleted: false,
+            has_lineages: false,
             steps: None,
             changed: Vec::new(),
         })
@@ -123,7 +131,7 @@ impl<'a> Machine<'a> {
         let of_pages = paths.growth() + streams.growth() + data.growth() + chunks.growth();
         let of_requests = self.producers.growth() + self.forkers.growth() + self.pieces.growth();
         let of_deleted = self.garbage.growth() + self.trash.growth() + self.keepers.growth();
-        of_pages + of_requests + of_deleted + self.deadlines.growth()
+        of_pages + of_requests + of_deleted + self.deadlines.growth() + self.lineages.growth()
     }
 
     pub(crate) fn has_data(&self) -> Result<bool, StoreError> {
@@ -263,7 +271,7 @@ impl<'a> Machine<'a> {
             (Action::Create(_), Some(_)) => Outcome::Refused(Rejection::OtherConfig),
             (_, None) => Outcome::Refused(Rejection::Missing),
             (_, Some(stream)) if stream.is_deleted => Outcome::Refused(Rejection::Deleted),
-            (Action::Append(append), Some(stream)) => self.append(stream, append, command, body)?,
+            (Action::Append(append), Some(stream)) => self.append(stream, append, located, body)?,
             (Action::Delete, Some(stream)) => {
                 stream.check_version(command.expected.as_deref())?;
                 self.delete_on_request(stream, now_ms)?;
@@ -290,7 +298,7 @@ impl<'a> Machine<'a> {
 
     fn create(
         &mut self,
-        &Located { at: id, ref command, fork_base, .. }: &Located<'_>,
+        &Located { at: id, ref command, fork_base, term, .. }: &Located<'_>,
         create: &Create,
         body: &mut Vec<Piece>,
     ) -> Result<Stream, NotDone> {
@@ -308,12 +316,17 @@ impl<'a> Machine<'a> {
             expires_ms: None,
             last_order: None,
             authorship: Authorship { has_senders: command.names_sender(), forker: None },
+            lineage: None,
         };
         if let Some(fork) = &mut stream.config.fork {
             let mut source = self.find(&fork.source, command.now_ms)?.ok_or(Rejection::Missing)?;
             source.admits_fork((create, command))?;
-            let offset = *fork.position.get_or_insert((source.family, source.tail));
-            let position = source.position(offset).ok_or(Rejection::Position)?;
+            let offset @ (_, position) = lineages::fork_offset(fork, &source);
+            fork.position = Some(offset);
+            let found = lineages::find(&self.pages, &self.lineages, &source, position)?;
+            if !lineages::fits(&source, &found, offset) {
+                return Err(Rejection::Position.into());
+            }
             let base = match self.steps {
                 Some(_) => fork_base.position,
                 None => self.pages.advance(&source, position, fork.further)?,
@@ -329,6 +342,7 @@ impl<'a> Machine<'a> {
             stream.authorship.forker = command.subject().cloned();
             self.count_fork(&stream, 1)?;
         }
+        stream.lineage = self.has_lineages.then(|| Lineage::new(id, term, stream.base));
         self.extend(&mut stream, command.now_ms, body)?;
         self.pages.paths.insert(&stream.path, &id)?;
         if let Some(at) = stream.expires_ms {
@@ -341,7 +355,7 @@ impl<'a> Machine<'a> {
         &mut self,
         mut stream: Stream,
         append: &Append,
-        command: &Command,
+        &Located { ref command, term, .. }: &Located<'_>,
         body: &mut Vec<Piece>,
     ) -> Result<Outcome, NotDone> {
         let find = |it| ProducerRows::find(&self.producers, stream.id, it, command.subject());
@@ -349,12 +363,17 @@ impl<'a> Machine<'a> {
         let known = rows.as_ref().and_then(|it| it.known);
         let is_new = stream.admits((append, command), !body.is_empty(), known)?;
         let progress = if is_new { append.producer.as_ref().map(|it| it.progress) } else { known };
-        // A repeat may be another subject's, which must not take the producer over.
-        if let Some((rows, progress)) = rows.zip(progress).filter(|_| is_new) {
-            rows.save(&mut self.producers, progress)?;
-        }
         if !is_new {
-            return Ok(Outcome::Repeated(stream, progress));
+            return match rows.and_then(|it| it.taken) {
+                Some(refusal) => Err(refusal.into()),
+                None => Ok(Outcome::Repeated(stream, progress)),
+            };
+        }
+        if let Some((rows, progress)) = rows.zip(progress) {
+            rows.save(&mut self.producers, progress, self.has_lineages)?;
+        }
+        if self.has_lineages && !body.is_empty() {
+            lineages::enter_term(&mut self.lineages, &mut stream, term)?;
         }
         stream.last_order = append.order.clone().or(stream.last_order);
         stream.config.is_closed = append.closes;
@@ -428,6 +447,7 @@ impl<'a> Machine<'a> {
                 left -= 1;
             }
             left -= self.producers.extract(&(id, String::new()), |key| key.0 == id, left)?.len();
+            left -= self.lineages.extract(&(id, 0), |key| key.0 == id, left)?.len();
             if left > 0 {
                 self.garbage.remove(&id)?;
                 left -= 1;

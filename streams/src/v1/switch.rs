@@ -50,7 +50,7 @@ pub(crate) async fn run(gateway: &Arc<Gateway>) {
         };
         set_trouble(gateway, &gateway.v1.switch_trouble, trouble);
         if gateway.store.is_switched() && !gateway.store.has_subjects() {
-            // So the first write to a new log has version 4. If this fails, it is tried again.
+            // So the first write to a new log has the newest version. A failure is tried again.
             let _ = Box::pin(upgrade::switch_if_due(gateway)).await;
         }
         gateway.is_settled.send_replace(true);

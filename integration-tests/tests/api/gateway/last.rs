@@ -62,17 +62,18 @@ fn before_pages_back_to_the_first_message_while_others_are_appended() {
     assert!(pages("long", 2, &|| ()).concat() == format!("a\n{line}b"));
 
     let end = get("s").header("stream-next-offset").unwrap().to_owned();
-    let family = &end[..16];
+    // These have the family and the lineage of the end.
+    let at = |position: u64| format!("{}{position}{}", &end[..17], &end[33..]);
     assert_eq!(get("s?last=5&before=-1").body, "[]");
     for wrong in [
         format!("before={end}"),
         format!("last=1&before={end}&live=sse"),
         format!("last=1&before={end}&offset={end}"),
-        format!("last=1&before={family}_1"),
-        format!("last=1&before={family}_999"),
+        format!("last=1&before={}", at(1)),
         "last=1&before=x".to_owned(),
     ] {
         assert_eq!(get(&format!("s?{wrong}")).status, 400, "{wrong}");
     }
+    assert_eq!(get(&format!("s?last=1&before={}", at(999))).status, 410);
     assert_eq!(get(&format!("text?last=1&before={end}")).status, 410);
 }

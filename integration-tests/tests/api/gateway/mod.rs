@@ -8,6 +8,7 @@ mod crowds;
 mod last;
 mod names;
 mod paths;
+mod restores;
 mod sharing;
 mod stopping;
 mod topics;

@@ -41,7 +41,7 @@ fn each_subject_has_its_own_producers_and_only_listed_clients_fence_each_other()
 }
 
 #[test]
-fn a_repeat_of_another_subject_does_not_take_a_producer_from_before_the_switch() {
+fn a_subject_may_continue_a_producer_without_a_name_but_gets_none_of_its_acknowledgements() {
     let dir = tempfile::tempdir().unwrap();
     let node = node(dir.path());
     let open = Gateway::start(dir.path(), node.address(), "--data open").unwrap();
@@ -56,7 +56,14 @@ fn a_repeat_of_another_subject_does_not_take_a_producer_from_before_the_switch()
     let post = |user, sequence| {
         gateway.ask("POST", "room", &producing(&signed(user), 0, sequence), "2").status
     };
-    assert_eq!([post("bert", 0), post("anna", 2), post("bert", 0)], [204, 200, 200]);
+    let refused = gateway.ask("POST", "room", &producing(&signed("bert"), 0, 0), "2");
+    assert_eq!((refused.status, refused.header("producer-expected-seq")), (409, Some("2")));
+    assert_eq!([post("bert", 1), post("anna", 2), post("bert", 0)], [409, 200, 200]);
+    // Requests may overtake each other, so the one that has taken over may still send these.
+    assert_eq!([post("anna", 0), post("anna", 1), post("anna", 2)], [409, 409, 204]);
+    let advised = gateway.ask("POST", "room", &producing(&signed("anna"), 1, 0), "3");
+    assert_eq!(advised.status, 200);
+    assert_eq!(gateway.ask("GET", "room", &listed("blue"), "").body, "[1,1,2,2,3]");
 }
 
 #[test]

@@ -23,7 +23,8 @@ fn neither_a_long_body_nor_slow_readers_fill_the_memory() {
         })
         .collect();
     let first = gateway.ask("GET", "s", "", "");
-    assert!(first.header("stream-next-offset").unwrap().ends_with(&first.body.len().to_string()));
+    let position = first.header("stream-next-offset").unwrap().split('_').nth(1).unwrap();
+    assert_eq!(position.parse(), Ok(first.body.len()));
     assert_eq!(first.header("stream-up-to-date"), None);
     let peak = peak_resident_bytes(gateway.process.0.id());
     println!("{} MiB at most", peak >> 20);
