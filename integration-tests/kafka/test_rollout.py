@@ -1,7 +1,7 @@
-"""Three daemons and two separate gateways of 0.2.0 are upgraded under load.
+"""Three daemons and two separate gateways of 0.3.0 are upgraded under load.
 
 The test takes the steps of the changelog and of docs/operations/upgrades.md. Its services need the
-Python packages of both releases: `releases/build --all 7024e5a0`, and `cargo build --workspace`.
+Python packages of both releases: `releases/build 7affb798`, and `cargo build --workspace`.
 """
 
 import itertools
@@ -21,7 +21,7 @@ from load import Job, Load, copies, print_errors, print_table, stragglers
 from rollout_clients import Replica, StreamReader, StreamWriter, request
 from test_space import await_well, node_metric
 
-RELEASE = ROOT / "target/releases/7024e5a0"
+RELEASE = ROOT / "target/releases/7affb798"
 LIBRARY = PROGRAMS / "libloglog_python.so"
 CLEANER_UNIT = 256 << 10
 SETTINGS = [
@@ -32,10 +32,6 @@ SETTINGS = [
     "segment.bytes_max=256 KiB",
     f"debug.cleaner_unit={CLEANER_UNIT}",
 ]
-# It can never match, and only 0.2.0 starts with it.
-BAD_ORIGIN = '--set=streams.allow_origins=["app.example"]'
-GOOD_ORIGIN = '--set=streams.allow_origins=["https://app.example"]'
-NEW_SETTINGS = ['--set=access.allow_hosts=["localhost"]', "--set=archive.read_back=90 d"]
 
 KINDS = {
     "limited": {"retention_bytes": 1 << 20},
@@ -66,7 +62,7 @@ def longest_pause(job: Job) -> float:
     return max(later - first for first, later in itertools.pairwise(sorted(job.done.values())))
 
 
-@unittest.skipUnless((RELEASE / "python").exists(), "needs `releases/build --all 7024e5a0`")
+@unittest.skipUnless((RELEASE / "python").exists(), "needs `releases/build 7affb798`")
 @unittest.skipUnless(LIBRARY.exists(), "needs `cargo build --workspace`")
 class Rollout(Case):
     def test_an_upgrade_under_load_with_a_rollback_loses_and_doubles_nothing(self) -> None:
@@ -76,28 +72,21 @@ class Rollout(Case):
         nodes = self.cluster.nodes
 
         # The changelog's steps up to the last moment at which one can go back.
-        for node in nodes:
-            node.command[node.command.index(BAD_ORIGIN)] = GOOD_ORIGIN
         for server in nodes + self.separate:
             self.restart(server, PROGRAMS)
         self.replace_oldest_replica()
-        self.assertEqual(self.versions(), ["0.3.0"] * 3)
+        self.assertEqual(self.versions(), ["0.4.0"] * 3)
 
         # As the leader, the old program also continues the archive of the new one.
         self.restart(nodes[1], RELEASE)
         self.cluster.loglog("leader", "move", 2)
-        self.assertEqual(self.versions(), ["0.3.0", "0.2.0", "0.3.0"])
-        self.assertIn("is at level 4", self.upgrade())
+        self.assertEqual(self.versions(), ["0.4.0", "0.3.0", "0.4.0"])
+        self.assertIn("is at level 5", self.upgrade())
         self.turn_over()
         self.restart(nodes[1], PROGRAMS)
 
         self.switch()
         self.replace_oldest_replica()
-
-        # The changelog's steps that need another rolling restart.
-        for node in nodes:
-            node.command += NEW_SETTINGS
-            self.restart(node, PROGRAMS)
         self.turn_over()
         await_well(self.cluster)
 
@@ -112,7 +101,7 @@ class Rollout(Case):
         self.bucket = self.enterContext(Bucket())
         cluster = Daemons(3, SETTINGS)
         for node in cluster.nodes:
-            node.command = [*self.bucket.variables(), *node.command, BAD_ORIGIN]
+            node.command = [*self.bucket.variables(), *node.command]
         unit = f"--cleaner-unit={CLEANER_UNIT}"
         self.separate = [cluster.add_gateway(unit), cluster.add_http_gateway(unit)]
         for server in cluster.servers:
@@ -145,7 +134,7 @@ class Rollout(Case):
         for name in "old-replica-1", "old-replica-2":
             self.add_replica(name, RELEASE / "python")
 
-        # These stay as 0.2.0 has left them until the switch: an aborted transaction, an open one,
+        # These stay as 0.3.0 has left them until the switch: an aborted transaction, an open one,
         # and the offset of a group without members.
         self.user.create("ledger", retention_ms=-1)
         self.slow = self.user.producer(transactional_id="slow", transaction_timeout_ms=600_000)
@@ -166,14 +155,12 @@ class Rollout(Case):
     def close_replica(self, release: str) -> list[str]:
         state = self.replicas.pop(0).close()
         self.assertEqual(state["release"], release)
-        # 0.2.0 calls it a trouble if a gateway's trim overtakes its own.
-        if release != "0.2.0" or "was trimmed" not in str(state["trouble"]):
-            self.assertIsNone(state["trouble"])
+        self.assertIsNone(state["trouble"])
         self.closed_states.append(state["lines"])
         return state["lines"]
 
     def replace_oldest_replica(self) -> None:
-        self.close_replica("0.2.0")
+        self.close_replica("0.3.0")
         self.add_replica(f"new-replica-{len(self.closed_states)}", self.package)
         self.go_on()
 
@@ -230,14 +217,14 @@ class Rollout(Case):
 
     def switch(self) -> None:
         def has_kafka_switched() -> bool:
-            return any("commands have version 3" in it.output() for it in self.cluster.gateways)
+            return any("commands have version 4" in it.output() for it in self.cluster.gateways)
 
         def has_http_switched() -> bool:
             described = self.cluster.http_gateways[0].http("/stream?name=a")[1]
             return json.loads(described)["is_kept_if_deleted"]
 
         self.assertEqual((has_kafka_switched(), has_http_switched()), (False, False))
-        self.assertIn("is at level 5", self.upgrade())
+        self.assertIn("is at level 6", self.upgrade())
         until("both switches", lambda: has_kafka_switched() and has_http_switched(), pause=0.2)
         send(self.slow, "ledger", ["after the switch"])
         self.slow.commit_transaction(SECONDS)
@@ -271,8 +258,8 @@ class Rollout(Case):
             stragglers([reader.job], lambda it, all=writer.job.done: len(it.done) >= len(all))
             self.assertEqual(reader.text, lines(writer.job))
 
-        self.journal = self.close_replica("0.3.0")
-        self.assertEqual(self.close_replica("0.3.0"), self.journal)
+        self.journal = self.close_replica("0.4.0")
+        self.assertEqual(self.close_replica("0.4.0"), self.journal)
         for state in self.closed_states:
             self.assertEqual(state, self.journal[: len(state)])
         proposed = [f"{job.name} {number}" for job in self.proposers for number in job.done]

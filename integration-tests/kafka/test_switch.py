@@ -1,18 +1,18 @@
-"""A trimmed log with topics and streams of release 8f9ea458 is upgraded under load and kills."""
+"""A trimmed log with topics and streams at level 3 is upgraded under load and kills."""
 
 import http.client
 import json
+import runpy
 import shutil
 import signal
 import threading
 import time
-import unittest
 from contextlib import closing, suppress
 
 from case import SECONDS, Case, User, send
-from cluster import PROGRAMS, Cluster, until
-from test_upgrade import RELEASE, restart, use
+from cluster import ROOT, Cluster, until
 
+RELEASES = ROOT / "integration-tests/releases"
 # The cleaner then needs dozens of entries for the old data.
 SMALL = "--cleaner-unit=131072"
 TOPICS = {"compacted": {"cleanup_policy": "compact"}, "endless": {"retention_ms": -1}, "plain": {}}
@@ -61,14 +61,15 @@ class Load(threading.Thread):
             self.step()
 
 
-@unittest.skipUnless(RELEASE.exists(), "needs `releases/build 8f9ea458`")
 class Switch(Case):
-    def start_release(self):
-        cluster = Cluster(nodes=3, gateways=2, settings=["segment.bytes_max=64 KiB"])
+    def start_at_level_3(self):
+        cluster = Cluster(gateways=2, flags=[SMALL])
         for _ in range(2):
-            cluster.add_http_gateway()
-        for server in cluster.servers:
-            use(server, RELEASE)
+            cluster.add_http_gateway(SMALL)
+        # No program of today makes a log at that level. This one has segments of 64 KiB.
+        unpack = runpy.run_path(RELEASES / "tools/images.py")["unpack"]
+        unpack(RELEASES / "8f9ea458/data/replica.hex", cluster.folder)
+        (cluster.folder / "1").rename(cluster.nodes[0].data)
         self.start(cluster)
         for topic, settings in TOPICS.items():
             self.user.create(topic, **settings)
@@ -130,30 +131,18 @@ class Switch(Case):
         self.assertGreater(kills, 1)
 
     def test_all_that_was_served_is_served_from_empty_folders_and_from_a_restored_archive(self):
-        self.start_release()
+        self.start_at_level_3()
         cluster = self.cluster
         self.start_offset = int(cluster.loglog("trim", "--before=0").stdout)
         self.load.start()
-        for node in cluster.nodes:
-            node.stop(signal.SIGTERM)
-            use(node, PROGRAMS)
-            node.start()
-            cluster.wait_until_whole()
-        # One HTTP gateway stays old, and takes its store past the switch.
-        old, new = cluster.http_gateways
-        for gateway in [*cluster.gateways, new]:
-            gateway.command.append(SMALL)
-            restart(gateway, PROGRAMS)
-        for gateway in [*cluster.gateways, new]:
+        for gateway in cluster.gateways + cluster.http_gateways:
             gateway.stop(signal.SIGTERM)
         cluster.loglog("upgrade")
         cluster.loglog("archive", archive := cluster.folder / "archive")
         self.kill_at_each_step("kafka", cluster.gateways)
-        self.kill_at_each_step("streams", [new])
+        self.kill_at_each_step("streams", cluster.http_gateways)
         count = self.load.count
         until("more load", lambda: self.load.count > count + 10)
-        old.command.append(SMALL)
-        restart(old, PROGRAMS)
         self.load.stopping.set()
         self.load.join()
         cluster.wait_until_whole()

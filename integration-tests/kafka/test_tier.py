@@ -14,7 +14,7 @@ from cluster import PROGRAMS, ROOT, Daemons, ask_http, until
 from test_space import ask, await_status, await_well, node_metric
 
 MIB = 1 << 20
-RELEASE = ROOT / "target/releases/7024e5a0"
+RELEASE = ROOT / "target/releases/7affb798"
 TIERED = {"retention_ms": -1, "remote_storage_enable": "true", "local_retention_bytes": MIB}
 
 
@@ -159,8 +159,8 @@ class Tier(Archived):
         self.assertEqual(self.check(self.new)["start"], oldest)
         self.assert_all_records()
 
-    @unittest.skipUnless(RELEASE.exists(), "needs `releases/build 7024e5a0`")
-    def test_records_that_release_0_2_0_has_left_to_the_archive_are_served_and_restored(self):
+    @unittest.skipUnless(RELEASE.exists(), "needs `releases/build 7affb798`")
+    def test_records_that_the_last_release_has_left_to_the_archive_are_served_and_restored(self):
         kept = "segment.bytes_max=256 KiB", "keep.bytes_max=1 MiB", "archive.serve=true"
         self.begin(*kept, programs=RELEASE)
         self.user.create("clicks", retention_ms=10**10)
@@ -281,9 +281,6 @@ class Expiry(Archived):
         self.assertLess(found["stored_bytes"] - (found["end"] - found["start"]), 1.5 * 8_100_000)
         too_early = ["restore", self.old, self.cluster.folder / "trial", "--end", end]
         self.assertIn("has expired", self.cluster.loglog(*too_early, check=False).stderr)
-        if RELEASE.exists():
-            done = run(RELEASE / "loglog", "archive", "check", self.old, check=False)
-            self.assertIn("update LogLog", done.stderr)
 
         self.start_node()
         self.restore()

@@ -1,4 +1,4 @@
-"""Gateways of release 8f9ea458 beside new ones, and the switch to version 2 of the commands."""
+"""Gateways of the last release beside new ones, and the switch to version 4 of the commands."""
 
 import json
 import shutil
@@ -8,8 +8,8 @@ import unittest
 from case import Case, User
 from cluster import PROGRAMS, ROOT, Cluster, until
 
-RELEASE = ROOT / "target/releases/8f9ea458"
-SWITCHED = "commands have version 2 from now on"
+RELEASE = ROOT / "target/releases/7affb798"
+SWITCHED = "commands have version 4 from now on"
 
 
 def use(server, programs):
@@ -22,7 +22,7 @@ def restart(gateway, programs):
     gateway.start().ready()
 
 
-@unittest.skipUnless(RELEASE.exists(), "needs `releases/build 8f9ea458`")
+@unittest.skipUnless(RELEASE.exists(), "needs `releases/build 7affb798`")
 class Upgrade(Case):
     def start_with_releases(self, nodes_too):
         cluster = Cluster(gateways=2)
@@ -98,7 +98,7 @@ class Upgrade(Case):
 
         first.stop(signal.SIGTERM)
         until("the switch", self.has_switched)
-        self.assert_does_not_start(first, "has version 2, which a later release has written")
+        self.assert_does_not_start(first, "has version 4, which a later release has written")
         second.stop(signal.SIGTERM)
         use(second, RELEASE)
         self.assert_does_not_start(second, "store in --data cannot be used: it has version ")

@@ -24,12 +24,12 @@ import loglog
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = (ROOT / "docs/changing-services.md").read_text()
 STEPS = re.findall(r"^ *(loglog services .*)$", PAGE, re.MULTILINE)
-RELEASE = ROOT / "target/releases/7024e5a0/python"
+RELEASE = ROOT / "target/releases/7affb798/python"
 exec("\n".join(re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)))  # noqa: S102 (the page's classes)
 
 
 class Private:
-    """It writes itself, as every service of 0.2.0 does."""
+    """It writes its own snapshots."""
 
     def __init__(self):
         self._sold = {}
@@ -336,21 +336,22 @@ class ThePage(WithDaemon):
         self.step("import")
         self.assertEqual(self.start("Tickets").opened().sold(), {"anna": 2})
 
-    @unittest.skipUnless(RELEASE.exists(), "needs integration-tests/releases/build --all 7024e5a0")
-    def test_a_replica_of_the_last_release_works_beside_these_until_a_new_version_counts(self):
+    @unittest.skipUnless(RELEASE.exists(), "needs integration-tests/releases/build 7affb798")
+    def test_a_replica_of_the_last_release_works_beside_these_and_hands_over_to_a_new_version(self):
         old = self.start("Private", PYTHONPATH=str(RELEASE)).opened()
         old.order("anna", 1)
-        refused = self.run_line("loglog services rebuild tickets --yes")
-        self.assertIn("LogLog 0.2.0", refused.stderr)
         new = self.start("Private").opened()
         for program, name in [(new, "bert"), (old, "cleo")]:
             program.order(name, 1)
             self.assertIn("ok", program.ask("service.snapshot()"))
         new.close()
         self.assertEqual(len(old.sold()), 3)
-        self.assertEqual(len(self.start("Private", PYTHONPATH=str(RELEASE)).opened().sold()), 3)
-        self.assertEqual(len(self.start("NextPrivate").opened().sold()), 3)
-        self.assertIn("upgrade this program", old.order("dora", 1)["error"])
+        late = self.start("Private", PYTHONPATH=str(RELEASE)).opened()
+        self.assertEqual(len(late.sold()), 3)
+        following = self.start("NextPrivate")
+        for program in old, late:
+            program.close()
+        self.assertEqual(len(following.opened().sold()), 3)
 
 
 class Mistakes(WithDaemon):
