@@ -63,3 +63,13 @@ struct Replicas;
 #[cfg(doctest)]
 #[doc = include_str!("../docs/simulation.md")]
 struct Simulation;
+
+// So do those of the manual of 0.3.0, which must keep working.
+#[cfg(doctest)]
+#[doc = include_str!("../integration-tests/releases/7affb798/manual/docs/guide.md")]
+#[doc = include_str!("../integration-tests/releases/7affb798/manual/docs/state-machines.md")]
+#[doc = include_str!("../integration-tests/releases/7affb798/manual/docs/changing-services.md")]
+#[doc = include_str!("../integration-tests/releases/7affb798/manual/docs/databases.md")]
+#[doc = include_str!("../integration-tests/releases/7affb798/manual/docs/replicas.md")]
+#[doc = include_str!("../integration-tests/releases/7affb798/manual/docs/simulation.md")]
+struct Release030;

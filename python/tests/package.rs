@@ -49,7 +49,7 @@ fn forked_workers_of_uwsgi_and_gunicorn_append_exactly_once() {
 }
 
 #[test]
-fn the_stored_services_of_every_release_open() {
+fn the_services_and_the_manual_of_every_release_work() {
     run("tests/test_releases.py");
 }
 

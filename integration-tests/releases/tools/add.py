@@ -1,4 +1,4 @@
-"""Builds a commit, runs its programs, and records what they write and answer."""
+"""Builds a commit, runs its programs, and records their data and its manual."""
 
 import argparse
 import hashlib
@@ -8,7 +8,11 @@ import sys
 import tempfile
 from pathlib import Path
 
-import data
+import daemons
+import gateways
+import manual
+import nodes
+import services
 from programs import Programs, write_json
 
 TOOLS = Path(__file__).resolve().parent
@@ -30,17 +34,23 @@ def seal(folder: Path) -> None:
 def record(commit: str, programs: Programs, to: Path) -> None:
     whole, time = git("show", "--no-patch", "--format=%H %ct", commit).decode().split()
     write_json(to / "release.json", {"commit": whole, "unix_s": int(time)})
-    data.record(programs, to / "data")
+    for recorder in nodes, gateways, daemons, services:
+        print(recorder.__name__)
+        recorder.record(programs, to / "data")
     (to / "python").mkdir()
-    shutil.copy(TOOLS / "python_service.py", to / "python/service.py")
+    for name in "service.py", "stores.py":
+        shutil.copy(TOOLS / f"python_{name}", to / "python" / name)
     seal(to)
+    # A deliberate break changes this part of the record, so it has no checksums.
+    pages = git("ls-tree", "-r", "--name-only", commit, "README.md", "docs").decode().split()
+    manual.record(pages, lambda page: git("show", f"{commit}:{page}").decode(), to / "manual")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="add", description=__doc__)
     parser.add_argument("commit", help="the release, in hex; its folder gets this name")
     parser.add_argument(
-        "--programs", type=Path, metavar="DIR", help="take these, as `build --all` leaves them"
+        "--programs", type=Path, metavar="DIR", help="take these, as `build` leaves them"
     )
     arguments = parser.parse_args()
     commit: str = arguments.commit
@@ -52,9 +62,9 @@ def main() -> None:
         sys.exit(f"name the release by 7 or more hex digits of its commit: {whole[:8]}")
     for folder in RELEASES.iterdir():
         if whole.startswith(folder.name):
-            sys.exit(f"{folder.name} is recorded already, and a record never changes")
+            sys.exit(f"{folder.name} is recorded already, and its data never changes")
     if arguments.programs is None:
-        subprocess.run([RELEASES / "build", "--all", commit], check=True)
+        subprocess.run([RELEASES / "build", commit], check=True)
     programs = Programs(arguments.programs or ROOT / "target/releases" / commit)
     # A record that fails halfway leaves nothing behind.
     with tempfile.TemporaryDirectory() as work:

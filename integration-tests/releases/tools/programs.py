@@ -81,32 +81,13 @@ def request(
 
 
 class Programs:
-    """A folder as `build --all` leaves it."""
+    """A folder as `build` leaves it."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder.resolve()
         self.environment = {
             name: value for name, value in os.environ.items() if not name.startswith("LOGLOG")
         }
-
-    def help(self, *command: str) -> str | None:
-        """The short help of a program or a subcommand, if the release has it."""
-        if not (self.folder / command[0]).exists():
-            return None
-        done = subprocess.run(
-            [self.folder / command[0], *command[1:], "-h"],
-            env=self.environment, capture_output=True, text=True, check=False,
-        )
-        return done.stdout if done.returncode == 0 else None
-
-    def has(self, command: str, flag: str = "") -> bool:
-        """Whether `loglog` has this subcommand, and it this flag."""
-        text = self.help("loglog", *command.split())
-        return text is not None and flag in text
-
-    def has_services(self) -> bool:
-        """Whether it has level 4: holds, services, and gateways in the daemon."""
-        return self.has("read", "--service-entries")
 
     def python_environment(self) -> dict[str, str]:
         return {**self.environment, "PYTHONPATH": str(self.folder / "python")}
@@ -131,14 +112,13 @@ class Workplace:
     def __init__(self, programs: Programs, folder: Path) -> None:
         self.programs = programs
         self.folder = folder
+        self.environment = dict(programs.environment)
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
-    def run(
-        self, line: list[str], stdin: str = "", environment: Mapping[str, str] | None = None
-    ) -> subprocess.CompletedProcess[bytes]:
+    def run(self, line: list[str], stdin: str = "") -> subprocess.CompletedProcess[bytes]:
         return subprocess.run(
             [self.programs.folder / line[0], *line[1:]],
-            cwd=self.folder, env={**self.programs.environment, **(environment or {})},
+            cwd=self.folder, env=self.environment,
             input=stdin.encode(), capture_output=True, timeout=DEADLINE_S, check=False,
         )
 
@@ -149,11 +129,19 @@ class Workplace:
             raise RuntimeError(f"{line} ended with {done.returncode}: {done.stderr.decode()}")
         return done.stdout
 
+    def set_clock_ahead(self) -> None:
+        """Later programs live in a hundred years, so nothing that they store expires in a test."""
+        find = ["faketime", "-m", "-f", "+0", "printenv", "LD_PRELOAD"]
+        library = subprocess.check_output(find, text=True).strip()
+        self.environment |= {
+            "LD_PRELOAD": library, "FAKETIME": "+100y", "FAKETIME_DONT_FAKE_MONOTONIC": "1"
+        }
+
     def start(self, name: str, line: list[str]) -> None:
         with (self.folder / f"{name}.log").open("a") as log:
             self.processes[name] = subprocess.Popen(
                 [self.programs.folder / line[0], *line[1:]],
-                cwd=self.folder, env=self.programs.environment,
+                cwd=self.folder, env=self.environment,
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
             )
 
@@ -182,11 +170,11 @@ class Node:
         # The data keeps these addresses. No test listens there, so the nodes that a test starts on
         # this data find nobody by them.
         self.client, self.peer = f"{NETWORK}.{id}:9194", f"{NETWORK}.{id}:9195"
-        self.admin = free_address()
+        self.admin, self.cluster = free_address(), CLUSTER
 
     def start(self, more: Mapping[str, str] | None = None) -> Node:
         own = {
-            "cluster.id": CLUSTER, "node.id": self.name, "data.dir": self.name,
+            "cluster.id": self.cluster, "node.id": self.name, "data.dir": self.name,
             "data.free_min": "1 MiB", "segment.bytes_max": "64 KiB",
             "listen.client": self.client, "listen.peer": self.peer, "listen.admin": self.admin,
         }
@@ -208,11 +196,3 @@ class Node:
 
     def json(self, words: str) -> Any:
         return json.loads(self.loglog(f"{words} --json"))
-
-
-def needs_members_to_join(programs: Programs) -> bool:
-    """Whether a joining node takes `cluster.nodes`. The first release refuses them."""
-    with programs.workplace() as place:
-        nodes = f"[{Node(place, 1).member()}]"
-        join = {"cluster.id": CLUSTER, "cluster.join": "true", "cluster.nodes": nodes}
-        return place.run(["loglogd", "--print-config", *settings(join)]).returncode == 0

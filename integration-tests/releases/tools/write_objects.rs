@@ -1,5 +1,5 @@
 //! Writes what only Rust programs write: packs of every kind into a log, and then the snapshot of a
-//! `Replica` that has applied this log. `build --all` compiles it with the client of a release.
+//! `Replica` that has applied this log. `build` compiles it with the client of a release.
 //!
 //! Arguments: the address of a node, and the snapshot's file.
 

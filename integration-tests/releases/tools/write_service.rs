@@ -1,5 +1,5 @@
 //! Writes a replicated service into a log: commands, a snapshot, and commands behind it.
-//! `build --all` compiles it with the client of a release.
+//! `build` compiles it with the client of a release.
 //!
 //! Argument: the address of a node.
 

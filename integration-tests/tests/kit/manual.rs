@@ -10,6 +10,22 @@ pub(crate) fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
+/// The examples of a page in each release's manual and in today's. Editions with the same examples
+/// count once.
+pub(crate) fn editions(path: &str) -> Vec<String> {
+    let releases = std::fs::read_dir(root().join("integration-tests/releases")).unwrap();
+    let mut editions = vec![read(path)];
+    for release in releases {
+        let recorded = std::fs::read_to_string(release.unwrap().path().join("manual").join(path));
+        if let Ok(page) = recorded
+            && editions.iter().all(|it| blocks(it) != blocks(&page))
+        {
+            editions.push(page);
+        }
+    }
+    editions
+}
+
 /// The language and the content of each code block.
 pub(crate) fn blocks(page: &str) -> Vec<(&str, &str)> {
     let fenced = page.split("\n```").skip(1).step_by(2);

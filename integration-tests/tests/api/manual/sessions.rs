@@ -6,12 +6,14 @@ use loglog_integration_tests::loop_fs::has;
 
 use crate::kit::daemon;
 use crate::kit::gateway::{Gateway, program};
-use crate::kit::manual::{is_shown, read, run_console};
+use crate::kit::manual::{editions, is_shown, run_console};
 
-fn run(page: &str) {
-    let dir = tempfile::tempdir().unwrap();
-    let node = daemon(&dir).start();
-    run_console(&read(page).replace("127.0.0.1:19196", node.admin()), dir.path(), node.address());
+fn run(path: &str) {
+    for page in editions(path) {
+        let dir = tempfile::tempdir().unwrap();
+        let node = daemon(&dir).start();
+        run_console(&page.replace("127.0.0.1:19196", node.admin()), dir.path(), node.address());
+    }
 }
 
 #[test]
@@ -30,12 +32,14 @@ fn the_kafka_page_shows_what_its_commands_print() {
         println!("skipped: needs `kcat`, which is not installed");
         return;
     }
-    let dir = tempfile::tempdir().unwrap();
-    let (node, command) = (daemon(&dir).start(), Command::new(program("loglog-kafka")));
-    let gateway = Gateway::launch(command, dir.path(), node.address(), "").unwrap();
-    // By itself kcat waits only 5 s for metadata, which a busy machine can exceed.
-    let page = read("docs/kafka.md").replace("kcat -b", "kcat -m 60 -b");
-    run_console(&page.replace("127.0.0.1:9092", &gateway.url), dir.path(), node.address());
+    for page in editions("docs/kafka.md") {
+        let dir = tempfile::tempdir().unwrap();
+        let (node, command) = (daemon(&dir).start(), Command::new(program("loglog-kafka")));
+        let gateway = Gateway::launch(command, dir.path(), node.address(), "").unwrap();
+        // By itself kcat waits only 5 s for metadata, which a busy machine can exceed.
+        let page = page.replace("kcat -b", "kcat -m 60 -b");
+        run_console(&page.replace("127.0.0.1:9092", &gateway.url), dir.path(), node.address());
+    }
 }
 
 #[test]

@@ -123,7 +123,7 @@ fn archives_are_read_restored_and_continued() {
     });
 }
 
-fn assert_streams(stored: &Stored, running: &Running, folder: &str) {
+pub(super) fn assert_streams(stored: &Stored, running: &Running, folder: &str) {
     let options = format!("--data {folder}");
     let gateway = Gateway::start(stored.folder(), running.endpoints(), &options).unwrap();
     for asked in elements(&stored.expected["questions"]) {

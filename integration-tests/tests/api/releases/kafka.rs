@@ -3,15 +3,16 @@
 use bytes::Bytes;
 use kafka_protocol::messages::ApiKey;
 use loglog::{Client, block_on};
-use loglog_integration_tests::within;
+use loglog_integration_tests::{until, within};
+use serde_json::Value;
 
 use super::stored::Stored;
 use super::{DEADLINE, Release, check_each, elements, from_hex, program, text};
 use crate::kit::kafka::Kafka;
 use crate::kit::kafka::scene::Scene;
-use crate::kit::kafka::wire::records;
+use crate::kit::kafka::wire::{Connection, records};
 
-fn assert_answers(stored: &Stored, gateway: &Kafka) {
+pub(super) fn assert_answers(stored: &Stored, gateway: &Kafka) {
     let mut client = gateway.connect();
     for asked in elements(&stored.expected["questions"]) {
         let [request, then] = ["request", "answer"].map(|key| from_hex(text(&asked[key])));
@@ -21,12 +22,22 @@ fn assert_answers(stored: &Stored, gateway: &Kafka) {
         assert_eq!(now, describe(version, then.into()), "{}", asked["what"]);
     }
     for (topic, values) in stored.expected["values"].as_object().unwrap() {
-        let answer = client.ask(12, &Scene::named(topic).fetch(0, 0));
-        let all = records(answer.responses[0].partitions[0].records.clone().unwrap());
-        let found: Vec<_> =
-            all.into_iter().filter(|it| !it.control).flat_map(|it| it.value).collect();
-        assert_eq!(found, elements(values).iter().map(text).collect::<Vec<_>>());
+        assert_values(&mut client, topic, elements(values));
     }
+}
+
+/// Checks that the first partition of `topic` has exactly these values, from offset 0 on.
+pub(super) fn assert_values(client: &mut Connection, topic: &str, expected: &[Value]) {
+    let (mut found, mut next) = (Vec::new(), 0);
+    until(&format!("the end of {topic}"), DEADLINE, || {
+        let answer = client.ask(12, &Scene::named(topic).fetch(0, next));
+        let partition = &answer.responses[0].partitions[0];
+        let all = records(partition.records.clone().unwrap_or_default());
+        next = all.last().map_or(next, |it| it.offset + 1);
+        found.extend(all.into_iter().filter(|it| !it.control).flat_map(|it| it.value));
+        partition.error_code == 0 && next == partition.high_watermark
+    });
+    assert_eq!(found, expected.iter().map(text).collect::<Vec<_>>());
 }
 
 fn assert_opens(folder: &str, is_trimmed: bool) {

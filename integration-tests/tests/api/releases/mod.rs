@@ -3,15 +3,19 @@
 //! The tests find the records by listing that folder, so a new release needs no new test.
 
 mod checksums;
+mod daemons;
 mod data;
 mod image;
 mod kafka;
 mod layout;
 mod legacy;
 mod levels;
+mod manual;
 mod message_pack;
+mod migration;
 mod services;
 mod stored;
+mod switches;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -70,6 +70,12 @@ impl Stored {
     /// Starts all nodes at new addresses, as after a move to other machines, and waits until the
     /// members are ready.
     pub(super) fn start(&self) -> Running {
+        self.start_with(&[])
+    }
+
+    /// As [`Self::start`], with `more` settings.
+    pub(super) fn start_with(&self, more: &[String]) -> Running {
+        let cluster = self.expected["cluster"].as_str().unwrap_or("10910910910910ab");
         let places: Vec<_> =
             self.nodes().into_iter().map(|id| (id, NodeLocation::here())).collect();
         let members = places.iter().map(|(id, NodeLocation { peer, client, .. })| {
@@ -88,13 +94,14 @@ impl Stored {
                 format!("listen.admin={admin}"),
                 format!("cluster.nodes=[{}]", members.join(", ")),
                 format!("raft.tick={tick_ms} ms"),
-                "cluster.id=10910910910910ab".to_owned(),
+                format!("cluster.id={cluster}"),
                 "data.free_min=1 MiB".to_owned(),
                 "debug.faults=true".to_owned(),
             ];
             let log = self.path(&format!("{id}.log"));
             let mut command = program("loglogd");
-            command.args(settings.iter().flat_map(|it| ["--set", it])).current_dir(self.folder());
+            command.args(settings.iter().chain(more).flat_map(|it| ["--set", it]));
+            command.current_dir(self.folder());
             (Process(command.stderr(File::create(&log).unwrap()).spawn().unwrap()), admin, log)
         };
         let mut nodes: Vec<_> = places.iter().map(start).collect();

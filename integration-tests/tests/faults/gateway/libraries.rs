@@ -10,11 +10,13 @@ use loglog_integration_tests::until;
 
 use crate::kit::gateway::others::javascript;
 use crate::kit::gateway::{DEADLINE, Gateway, JSON, Process, node, run};
-use crate::kit::manual::{blocks, read};
+use crate::kit::manual::{blocks, editions};
+
+const PAGE: &str = "docs/stream-libraries.md";
 
 /// The program that runs an example against `address`, if its library is installed.
-fn example(language: &str, number: usize, address: &str) -> Option<Command> {
-    let page = read("docs/stream-libraries.md").replace("127.0.0.1:4437", address);
+fn example(page: &str, language: &str, number: usize, address: &str) -> Option<Command> {
+    let page = page.replace("127.0.0.1:4437", address);
     let code = blocks(&page).iter().filter(|it| it.0 == language).nth(number).unwrap().1;
     if language == "js" {
         let mut node = javascript()?;
@@ -35,9 +37,15 @@ fn example(language: &str, number: usize, address: &str) -> Option<Command> {
 
 #[test]
 fn the_producer_and_the_follower_have_each_message_once_through_a_restart() {
+    for page in editions(PAGE) {
+        write_and_follow_through_a_restart(&page);
+    }
+}
+
+fn write_and_follow_through_a_restart(page: &str) {
     let address = format!("127.0.0.1:{}", reserve_port());
     let (Some(mut producer), Some(mut follower)) =
-        (example("js", 0, &address), example("python", 0, &address))
+        (example(page, "js", 0, &address), example(page, "python", 0, &address))
     else {
         return;
     };
@@ -84,9 +92,10 @@ fn both_libraries_read_a_stream_that_is_longer_than_a_response() {
     let messages = vec![format!("\"{}\"", "x".repeat(60_000)); 300].join(",");
     assert_eq!(gateway.ask("PUT", "orders", JSON, &format!("[{messages}]")).status, 201);
     assert!(gateway.ask("GET", "orders", "", "").header("stream-up-to-date").is_none());
-    for mut reader in
-        ["js", "python"].into_iter().filter_map(|it| example(it, 1, gateway.address()))
-    {
-        assert_eq!(run(&mut reader)[0], "300\n");
+    for page in editions(PAGE) {
+        let readers = ["js", "python"].map(|it| example(&page, it, 1, gateway.address()));
+        for mut reader in readers.into_iter().flatten() {
+            assert_eq!(run(&mut reader)[0], "300\n");
+        }
     }
 }

@@ -9,17 +9,23 @@ use loglog_integration_tests::until;
 
 use crate::kit::gateway::others::javascript;
 use crate::kit::gateway::{DEADLINE, Gateway, node};
-use crate::kit::manual::{blocks, is_shown, read, run_console};
+use crate::kit::manual::{blocks, editions, is_shown, run_console};
 
 #[test]
 fn the_examples_of_the_streams_page_print_what_it_shows() {
     if Command::new("curl").arg("--version").output().is_err() {
         return println!("skipped: needs curl");
     }
+    for page in editions("docs/streams.md") {
+        run_examples(&page);
+    }
+}
+
+fn run_examples(page: &str) {
     let dir = tempfile::tempdir().unwrap();
     let node = node(dir.path());
     let gateway = Gateway::start(dir.path(), node.address(), "--allow-origin *").unwrap();
-    let page = read("docs/streams.md").replace("127.0.0.1:4437", gateway.address());
+    let page = page.replace("127.0.0.1:4437", gateway.address());
     run_console(&page, dir.path(), node.address());
 
     let blocks = blocks(&page);

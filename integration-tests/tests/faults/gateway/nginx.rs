@@ -95,11 +95,15 @@ fn behind_a_default_nginx_each_reader_has_all_bytes_or_an_error() {
 
 #[test]
 fn the_manuals_nginx_passes_pages_long_bodies_and_events() {
+    for manual in crate::kit::manual::editions("docs/operations/gateways.md") {
+        pass_pages_long_bodies_and_events(&manual);
+    }
+}
+
+fn pass_pages_long_bodies_and_events(manual: &str) {
     let dir = tempfile::tempdir().unwrap();
     let (dir, node) = (dir.path(), node(dir.path()));
     let gateway = Gateway::start(dir, node.address(), "--open").unwrap();
-    let manual =
-        fs::read_to_string(crate::kit::root().join("docs/operations/gateways.md")).unwrap();
     let (directives, _) = manual.split_once("```nginx").unwrap().1.split_once("```").unwrap();
     let directives = directives.replace("127.0.0.1:4437", gateway.address());
     let Some((_nginx, proxy)) = nginx(dir, &directives) else { return };

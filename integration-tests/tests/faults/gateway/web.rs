@@ -14,13 +14,12 @@ use crate::kit::gateway::others::{assert_outlasts_a_hoarder, javascript};
 use crate::kit::gateway::{DEADLINE, Http, node, run, secured};
 use crate::kit::kafka::scene::Scene;
 use crate::kit::kafka::wire::{Connection, batch, record};
-use crate::kit::manual::{blocks, read};
+use crate::kit::manual::{blocks, editions};
 
 const SECRET: &str = "a made-up secret of enough characters";
 
-fn example(language: &str, number: usize) -> String {
-    let page = read("docs/web.md");
-    blocks(&page).iter().filter(|it| it.0 == language).nth(number).unwrap().1.to_owned()
+fn example(manual: &str, language: &str, number: usize) -> String {
+    blocks(manual).iter().filter(|it| it.0 == language).nth(number).unwrap().1.to_owned()
 }
 
 fn browser() -> Option<Browser> {
@@ -43,14 +42,20 @@ fn fetch(browser: &Browser, url: &str, options: &Value) -> (u16, String) {
 
 #[test]
 fn two_users_each_follow_twenty_streams_and_reach_none_of_the_other() {
+    for manual in editions("docs/web.md") {
+        follow_streams_as_two_users(&manual);
+    }
+}
+
+fn follow_streams_as_two_users(manual: &str) {
     let (Some(_), Some(first), Some(second)) = (javascript(), browser(), browser()) else { return };
     let dir = tempfile::tempdir().unwrap();
     let node = node(dir.path());
-    let gateway = secured(dir.path(), &node, &example("toml", 0).replace("SECRET", SECRET));
-    let page = serve(&example("html", 0).replace("127.0.0.1:4437", gateway.address()));
+    let gateway = secured(dir.path(), &node, &example(manual, "toml", 0).replace("SECRET", SECRET));
+    let page = serve(&example(manual, "html", 0).replace("127.0.0.1:4437", gateway.address()));
     let users = [("17", first), ("170", second)].map(|(user, browser)| {
         let mut signer = javascript().unwrap();
-        signer.args(["--input-type=module", "--eval", &example("js", 0)]);
+        signer.args(["--input-type=module", "--eval", &example(manual, "js", 0)]);
         let [token, _] = run(signer.env("SECRET", SECRET).env("USER_ID", user));
         browser.open(&format!("{page}#user={user}&token={}", token.trim()));
         (user, browser, format!("Bearer {}", token.trim()))
@@ -126,6 +131,12 @@ fn abort_one(broker: &str, round: u32) {
 
 #[test]
 fn a_browser_shows_each_committed_record_once_through_a_rolling_restart() {
+    for manual in editions("docs/web.md") {
+        follow_a_topic_through_a_rolling_restart(&manual);
+    }
+}
+
+fn follow_a_topic_through_a_rolling_restart(manual: &str) {
     if Command::new("kcat").arg("-V").output().is_err() {
         return println!("skipped: needs kcat");
     }
@@ -163,7 +174,7 @@ fn a_browser_shows_each_committed_record_once_through_a_rolling_restart() {
     cluster.ids().for_each(|id| launch(&mut cluster, id));
     wait_for_all();
     let first = produce(10);
-    browser.open(&serve(&example("html", 1).replace("127.0.0.1:4437", &streams[0])));
+    browser.open(&serve(&example(manual, "html", 1).replace("127.0.0.1:4437", &streams[0])));
     shows(first);
     for id in cluster.ids() {
         abort_one(&kafka[0], id);
