@@ -31,8 +31,11 @@ pub trait Topics: Send + Sync {
     fn read(&self, owner: Owner, id: SequenceId, offsets: Range<i64>) -> Reading<'_, Messages>;
 
     /// Tells the batch that has the offset before `at` from any that had it before a restore.
-    /// `None` if that batch is deleted, or while a gateway may run that would refuse the lineage.
+    /// `None` if that batch is deleted.
     fn lineage(&self, id: SequenceId, at: i64) -> Reading<'_, Option<u64>>;
+
+    /// Whether offsets may carry their lineage, which a gateway of 0.3.0 would refuse.
+    fn names_lineages(&self) -> bool;
 
     /// Waits until the offset `at` can be read.
     fn wait(&self, id: SequenceId, at: i64) -> Reading<'_, ()>;

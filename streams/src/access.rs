@@ -15,11 +15,11 @@ use loglog_ingress::hosts::Hosts;
 use loglog_ingress::limits::gateway::TOKEN_BYTES_MAX;
 use loglog_ingress::permissions::{Kind, Permissions};
 use loglog_ingress::rights::Right;
+use loglog_platform::clock::unix_ms;
 use loglog_platform::tls::Certificate;
 
 use crate::connections::Connection;
 use crate::error::GatewayError;
-use crate::gateway::now_ms;
 use crate::jwt::Jwt;
 use crate::options::Options;
 use crate::origins::Origin;
@@ -140,7 +140,7 @@ impl Access {
             (Some(Secret::Token(token)), Some(file))
                 if Jwt::seems_one(&token) && file.holder_of(&token).is_none() =>
             {
-                Proof::Signed(Jwt::verify(&token, &file, now_ms()).map_err(unauthorized)?)
+                Proof::Signed(Jwt::verify(&token, &file, unix_ms()).map_err(unauthorized)?)
             }
             (token, _) => Proof::Listed(certificate.filter(|_| !is_any_page), token),
         };
@@ -205,7 +205,7 @@ impl Permit {
     pub(crate) fn time_left(&self) -> Duration {
         match &self.proof {
             Proof::Listed(..) => Duration::MAX,
-            Proof::Signed(jwt) => Duration::from_millis(jwt.expires_ms().saturating_sub(now_ms())),
+            Proof::Signed(jwt) => Duration::from_millis(jwt.expires_ms().saturating_sub(unix_ms())),
         }
     }
 
@@ -254,7 +254,7 @@ impl Permit {
                 .identify(certificate.as_deref(), token.as_ref())
                 .ok_or_else(|| "send a known token or certificate".to_owned()),
             Proof::Signed(jwt) => {
-                jwt.holder(&gate.access_file().expect("it had the token's key"), now_ms())
+                jwt.holder(&gate.access_file().expect("it had the token's key"), unix_ms())
             }
         };
         let (name, permissions) = caller.map_err(unauthorized)?;

@@ -130,17 +130,15 @@ impl Named {
 }
 
 impl Follower {
-    async fn lineage(&self, at: i64) -> Result<Option<u64>, Failure> {
-        let id = self.id;
-        Ok(self.named.link.with(|it| async move { it.lineage(id, at).await }).await?)
-    }
-
     async fn offset(&mut self, at: i64) -> Result<StreamOffset, Failure> {
-        let lineage = match self.last_offset {
-            Some(last) if last.position == at.cast_unsigned() => last.lineage,
-            _ => self.lineage(at).await?,
-        };
-        let offset = StreamOffset { family: self.id.topic, position: at.cast_unsigned(), lineage };
+        let (id, position) = (self.id, at.cast_unsigned());
+        if let Some(last) = self.last_offset.filter(|it| it.position == position) {
+            return Ok(last);
+        }
+        let lineage = self.named.link.with(|it| async move {
+            if it.names_lineages() { it.lineage(id, at).await } else { Ok(None) }
+        });
+        let offset = StreamOffset { family: id.topic, position, lineage: lineage.await? };
         Ok(*self.last_offset.insert(offset))
     }
 
@@ -151,8 +149,9 @@ impl Follower {
         }
         let at = i64::try_from(offset.position).ok().filter(|at| *at <= end);
         let Some(sent) = offset.lineage else { return Ok(at.ok_or(Rejection::Position)?) };
-        let at = at.ok_or(Rejection::OtherData)?;
-        if self.lineage(at).await?.is_some_and(|own| own != sent) {
+        let (id, at) = (self.id, at.ok_or(Rejection::OtherData)?);
+        let own = self.named.link.with(|it| async move { it.lineage(id, at).await }).await?;
+        if own.is_some_and(|own| own != sent) {
             return Err(Rejection::OtherData.into());
         }
         self.last_offset = Some(offset);

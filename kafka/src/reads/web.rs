@@ -133,8 +133,7 @@ impl Topics for Served {
         Box::pin(async move {
             {
                 let replica = self.gateway.replica();
-                let is_deleted = replica.bounds_of(id).is_none_or(|it| at <= it.start);
-                if is_deleted || replica.state.version() < 4 {
+                if replica.bounds_of(id).is_none_or(|it| at <= it.start) {
                     return Ok(None);
                 }
                 // The end of a quiet partition needs no read, which might go to the archive.
@@ -148,6 +147,10 @@ impl Topics for Served {
             let row = candidate(asker, id, at - 1..at, i64::MIN).await?;
             Ok(row.map(|it| lineage(it.at, it.bytes_so_far, it.timestamp_peak)))
         })
+    }
+
+    fn names_lineages(&self) -> bool {
+        self.gateway.replica().state.version() >= 4
     }
 
     fn wait(&self, id: PartitionId, at: i64) -> Reading<'_, ()> {

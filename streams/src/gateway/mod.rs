@@ -14,7 +14,6 @@ use loglog_client::{Client, Offset, Trouble};
 use loglog_gateway::cleaner::{Cleaner, STREAMS};
 use loglog_gateway::shell::setting::ARCHIVE;
 use loglog_gateway::{Outcomes, Progress, WaitLists, blocking};
-pub(crate) use loglog_platform::clock::unix_ms as now_ms;
 use parking_lot::Mutex;
 use slog::{Logger, warn};
 use tokio::sync::watch;

@@ -69,7 +69,7 @@ fn before_pages_back_to_the_first_message_while_others_are_appended() {
         format!("before={end}"),
         format!("last=1&before={end}&live=sse"),
         format!("last=1&before={end}&offset={end}"),
-        format!("last=1&before={}", at(1)),
+        format!("last=1&before={}", at(9)),
         "last=1&before=x".to_owned(),
     ] {
         assert_eq!(get(&format!("s?{wrong}")).status, 400, "{wrong}");

@@ -12,4 +12,5 @@ mod restores;
 mod sharing;
 mod stopping;
 mod topics;
+mod upgrade;
 mod users;

@@ -46,7 +46,7 @@ fn every_kind_of_restore_refuses_lost_offsets_and_tags_for_good_and_keeps_earlie
         let read = |gateway: &Gateway, stream: &str, after: &Response| {
             gateway.ask("GET", &format!("{stream}?offset={}", next(after)), "", "")
         };
-        assert_eq!(read(&gateway, "chat", &lost).status, 410, "{way}");
+        let beyond_the_end = read(&gateway, "chat", &lost).status;
         let [tag, offset] = conditions(&kept);
         assert_eq!(gateway.ask("GET", "chat", &offset, "").status, 200, "{way}");
         let same_length = gateway.ask("POST", "chat", &tag, "4");
@@ -60,6 +60,7 @@ fn every_kind_of_restore_refuses_lost_offsets_and_tags_for_good_and_keeps_earlie
             assert_eq!(gateway.ask("GET", stream, &cached, "").status, 200, "{way}");
             assert_eq!(read(&gateway, stream, lost).status, 410, "{way}");
         }
+        assert_eq!(beyond_the_end, 410, "{way}");
 
         // Neither a later term nor a store from a checkpoint forgets it.
         drop((gateway, node));
@@ -145,9 +146,9 @@ fn a_restore_refuses_the_offsets_of_lost_records_of_a_topic() {
 
     run!(0, "backup {} {}", dir.path("copy"), dir.path("restored"));
     let _node = start("restored");
-    assert_eq!(read(next(&lost)).status, 410);
+    let beyond_the_end = read(next(&lost)).status;
     let [new, _] = ["next", "last"].map(produce);
-    assert_eq!(read(next(&lost)).status, 410);
+    assert_eq!([beyond_the_end, read(next(&lost)).status], [410; 2]);
     let count = |after| read(next(after)).json::<Vec<serde_json::Value>>().len();
     assert_eq!([&kept, &new].map(count), [2, 1]);
 }

@@ -1,0 +1,85 @@
+//! HTTP gateways of 0.3.0 before and after the switch to version 5 of the store.
+
+use std::path::Path;
+use std::process::Command;
+
+use loglog_integration_tests::daemon::signal;
+use loglog_integration_tests::layout::reserve_port;
+use loglog_integration_tests::{DaemonOptions, http, until};
+
+use crate::kit::gateway::{DEADLINE, Gateway, JSON, Response, loglog, program};
+use crate::kit::root;
+
+fn health(gateway: &Gateway) -> String {
+    http::get(gateway.address(), "/health/ready").body
+}
+
+fn stop(mut gateway: Gateway) {
+    signal(gateway.process.0.id(), "TERM");
+    gateway.process.0.wait().unwrap();
+}
+
+#[test]
+fn offsets_and_tags_of_0_3_0_stay_valid_and_its_gateways_apply_nothing_after_the_switch() {
+    let released = root().join("target/releases/7affb798");
+    if !released.join("loglogd").exists() {
+        return println!("skipped: run integration-tests/releases/build 7affb798");
+    }
+    let (dir, new) = (tempfile::tempdir().unwrap(), program("loglogd").with_file_name(""));
+    let (dir, address) = (dir.path(), format!("127.0.0.1:{}", reserve_port()));
+    let node = |programs: &Path| {
+        let options = DaemonOptions::new(programs.join("loglogd"), dir.join("node"));
+        options.set("listen.peer=").set(&format!("listen.client={address}")).start()
+    };
+    let launch = |programs: &Path, data: &str| {
+        let command = Command::new(programs.join("loglog-streams"));
+        Gateway::launch(command, dir, &address, &format!("--data {data}"))
+    };
+    let start = |programs: &Path, data: &str| launch(programs, data).unwrap();
+    let next = |it: &Response| it.header("stream-next-offset").unwrap().to_owned();
+    let matching = |it: &Response| format!("{JSON}if-match: {}\r\n", it.header("etag").unwrap());
+    let read = |gateway: &Gateway, offset: &str| {
+        gateway.ask("GET", &format!("chat?offset={offset}"), "", "")
+    };
+
+    // Level 5: side by side, and each program on the other's folder.
+    let first_node = node(&released);
+    let old = start(&released, "a");
+    let first = old.ask("PUT", "chat", JSON, "[1]");
+    first_node.stop();
+    let _node = node(&new);
+    let beside = start(&new, "b");
+    let second = beside.ask("POST", "chat", &matching(&first), "2");
+    [old, beside].into_iter().for_each(stop);
+    let (old, beside) = (start(&released, "b"), start(&new, "a"));
+    let third = old.ask("POST", "chat", &matching(&second), "3");
+    assert_eq!(read(&old, &next(&second)).body, "[3]");
+
+    // Level 6: the switch waits for the old gateway.
+    until("both have reported", DEADLINE, || {
+        let [status, _] = loglog(dir, &format!("status --endpoints {address}"));
+        [&old, &beside].iter().all(|it| status.contains(it.address()))
+    });
+    loglog(dir, &format!("upgrade --endpoints {address}"));
+    until("health names the old gateway", DEADLINE, || health(&beside).contains("runs 0.3.0"));
+    stop(old);
+    until("the switch", DEADLINE, || {
+        let probe = beside.ask("PUT", "probe", JSON, "");
+        beside.ask("DELETE", "probe", "", "");
+        next(&probe).split('_').count() == 3
+    });
+    let fourth = beside.ask("POST", "chat", &matching(&third), "4");
+    assert!(fourth.status == 204 && next(&third) < next(&fourth));
+
+    let late = start(&released, "b");
+    until("health names the late gateway", DEADLINE, || health(&beside).contains("serves nothing"));
+    assert_eq!(http::get(late.address(), "/health/ready").status, 503);
+    [late, beside].into_iter().for_each(stop);
+    assert!(launch(&released, "a").err().unwrap().contains("version 5"));
+    for gateway in ["a", "b", "c"].map(|it| start(&new, it)) {
+        let rests = [&first, &third, &fourth].map(|it| read(&gateway, &next(it)).body);
+        assert_eq!(rests, ["[2,3,4]", "[4]", "[]"]);
+        // What 0.3.0 would have named this position in a log that a restore has replaced.
+        assert_eq!(read(&gateway, next(&fourth).rsplit_once('_').unwrap().0).status, 410);
+    }
+}
