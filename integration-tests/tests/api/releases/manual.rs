@@ -107,9 +107,9 @@ fn every_configuration_and_access_file_is_taken() {
                 let taken = loglog_ingress::rights::AccessFile::read(&file);
                 assert!(taken.is_ok(), "{example}: {:?}", taken.err());
             } else {
-                // An example shows only the keys of its topic, and leaves out the certificates.
-                let flags = ["--print-config", "--set=access.open=true", "--config"];
-                run(program("loglogd").args(flags).arg(&file));
+                // An example shows only the keys of its topic, and leaves out the node's own.
+                let own = ["--set=access.open=true", "--set=advertise.client=127.0.0.1:19194"];
+                run(program("loglogd").args(own).args(["--print-config", "--config"]).arg(&file));
             }
         }
     });
