@@ -9,7 +9,7 @@ use loglog_proto::limits::WRITE_GROUP_BYTES_MAX;
 use loglog_proto::{Incarnation, Length};
 
 use crate::error::{IoFailure, Meant};
-use crate::meta::{Meta, MetaError, MetaState};
+use crate::meta::{Mark, Meta, MetaError, MetaState};
 use crate::names;
 use crate::recovery::{self, OpenError, OpenOptions, Recovered};
 use crate::vfs::{DirLockGuard, OpenMode, Vfs, read_full_at};
@@ -116,6 +116,11 @@ impl DataDir {
     /// The node's identity, without opening the log or changing anything.
     pub fn peek(&self) -> Result<MetaState, OpenError> {
         Ok(Meta::peek(&*self.vfs, &self.path.join(names::META))?.0)
+    }
+
+    /// The saved commit, without opening the log. `None` if `meta` is missing or damaged.
+    pub fn peek_mark(&self) -> Option<Mark> {
+        Meta::peek(&*self.vfs, &self.path.join(names::META)).ok()?.1
     }
 
     /// Makes the directory hold a new, empty log that begins at `state.start`, durably.

@@ -22,7 +22,9 @@ pub(crate) const INTRODUCTION: &str = "introduction";
 /// The entries of `cluster.nodes` that count no more.
 pub(crate) const SPENT: &str = "spent";
 pub(crate) const RECEIPTS: &str = "receipts";
-/// Renamed to one of the three notes above. Recovery keeps it: a write may be in progress.
+/// The saved commit at the first start with `data.accept_loss`.
+pub(crate) const LOSS_ACCEPTED: &str = "loss-accepted";
+/// Renamed to one of the four notes above. Recovery keeps it: a write may be in progress.
 pub(crate) const NOTE_TEMPORARY: &str = "note.new";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +48,7 @@ impl Name {
         let Some(name) = name.to_str() else { return Self::Foreign };
         match name {
             LOCK => return Self::Lock,
-            INTRODUCTION | SPENT | RECEIPTS | NOTE_TEMPORARY => return Self::Note,
+            INTRODUCTION | SPENT | RECEIPTS | LOSS_ACCEPTED | NOTE_TEMPORARY => return Self::Note,
             META => return Self::Meta,
             META_TEMPORARY | REPAIR_TEMPORARY | FORMING | FORMING_TEMPORARY => {
                 return Self::Temporary;

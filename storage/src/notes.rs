@@ -1,4 +1,5 @@
-//! Notes: small files in which a node keeps whom it believes, beside what its log says (S22).
+//! Notes: small files in which a node keeps what its log does not say, such as whom it believes
+//! (S22).
 
 use std::path::Path;
 
@@ -21,6 +22,8 @@ pub enum Note {
     Spent,
     /// This node's keys, its former members, and the receipts of other members (S40).
     Receipts,
+    /// The saved commit at the first of the starts in a row that had `data.accept_loss`.
+    LossAccepted,
 }
 
 impl Note {
@@ -29,6 +32,7 @@ impl Note {
             Self::Introduction => names::INTRODUCTION,
             Self::Spent => names::SPENT,
             Self::Receipts => names::RECEIPTS,
+            Self::LossAccepted => names::LOSS_ACCEPTED,
         }
     }
 
@@ -65,5 +69,10 @@ impl DataDir {
     /// Replaces a note, durably. A crash leaves the old one or the new one. Calls must not overlap.
     pub fn keep_note(&self, note: Note, content: &[u8]) -> Result<(), IoFailure> {
         note.write(&**self.vfs(), self.path(), content)
+    }
+
+    /// Removes a note. A crash may bring it back.
+    pub fn remove_note(&self, note: Note) -> Result<(), IoFailure> {
+        remove_if_there(&**self.vfs(), &self.path().join(note.name()))
     }
 }

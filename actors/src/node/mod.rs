@@ -8,6 +8,7 @@
 //! Owns:   the directory's lock, the tree of actors, the decision to give up.
 //! Never:  handles a request.
 
+mod accepted_loss;
 mod descriptors;
 mod error;
 mod first_start;
@@ -552,7 +553,7 @@ impl Node {
         locked: &mut Option<Arc<DataDir>>,
     ) -> Result<Self, NodeError> {
         let began = Instant::now();
-        let consensus = options.consensus();
+        let mut consensus = options.consensus();
         let (access, door) = Access::new(&options, &log)?;
         let mut settings = options.settings.clone();
         // A certificate is for one cluster, so a new log is that cluster's.
@@ -571,6 +572,7 @@ impl Node {
         let dir = DataDir::lock(Arc::clone(&options.disk), &settings.data.dir)?;
         let dir = Arc::new(dir.with_group_bytes(consensus.group_bytes));
         *locked = Some(Arc::clone(&dir));
+        consensus.accept_loss = accepted_loss::is_in_force(consensus.accept_loss, &dir, &log)?;
         let port = settings.listen.client.map(|address| {
             Listener::bind(address, BACKLOG).map_err(|source| NodeError::Bind { address, source })
         });

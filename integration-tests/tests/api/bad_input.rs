@@ -249,3 +249,25 @@ fn faults_are_not_injected_unless_allowed() {
     let fault = RequestBody::Fault { actor: "consensus".into(), how: "handler".into() };
     assert_eq!(RawClient::connect(node.address()).refused(fault), Code::Forbidden);
 }
+
+#[test]
+fn a_forgotten_accept_loss_cuts_no_later_damage_until_it_is_set_anew() {
+    let dir = tempfile::tempdir().unwrap();
+    let accepting = || daemon(&dir).set("data.accept_loss=true");
+    drop(daemon(&dir).start());
+    fill(accepting().start());
+    let files = std::fs::read_dir(dir.path().join("data")).unwrap().map(|it| it.unwrap().path());
+    let last = files.filter(|it| it.extension().is_some_and(|it| it == "seg")).max().unwrap();
+    let mut damaged = std::fs::read(&last).unwrap();
+    let at = damaged.windows(7).position(|it| it == b"entry 5").unwrap();
+    damaged[at] ^= 1;
+    std::fs::write(&last, &damaged).unwrap();
+
+    let (_, said) = accepting().start_refused();
+    assert!(said.contains("start once without it, and then with it"), "{said}");
+    assert!(std::fs::read(&last).unwrap() == damaged, "the log was cut");
+
+    assert!(!daemon(&dir).start_refused().0.success());
+    let node = accepting().start();
+    still_serves(&mut RawClient::connect(node.address()));
+}
