@@ -1,13 +1,14 @@
-//! Lists an archive's folder. It looks at no file and no folder in it that is not ours.
+//! Lists and fills an archive's folder. It looks at no file and no folder in it that is not ours.
 
-use std::fs::{self, DirBuilder, File};
-use std::io::{self, ErrorKind};
-use std::os::unix::fs::DirBuilderExt as _;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
+use loglog_platform::private;
 use loglog_proto::Offset;
+use object_store::PutMode;
 
 use crate::object::{Form, Object};
 
@@ -34,10 +35,38 @@ impl Folder {
         if path.exists() {
             return Ok(());
         }
-        DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+        private::folder().recursive(true).create(path)?;
         // A folder that cannot be opened was not made here, so it needs no sync.
         let path = fs::canonicalize(path)?;
         path.ancestors().flat_map(File::open).try_for_each(|folder| folder.sync_all())
+    }
+
+    /// Writes a file atomically and durably. The library's own would be readable by all users.
+    pub(crate) fn put(&self, name: &str, bytes: &[u8], mode: &PutMode) -> io::Result<()> {
+        Self::create(&self.path)?;
+        let ((mut file, draft), target) = (self.draft(name)?, self.path.join(name));
+        let is_exclusive = matches!(mode, PutMode::Create);
+        let published = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| {
+            drop(file);
+            if is_exclusive { fs::hard_link(&draft, target) } else { fs::rename(&draft, target) }
+        });
+        // After a rename, the draft's name may already be another archiver's.
+        if is_exclusive || published.is_err() {
+            let _ = fs::remove_file(&draft);
+        }
+        published.and_then(|()| File::open(&self.path)?.sync_all())
+    }
+
+    /// A new temporary file for the object `name`.
+    fn draft(&self, name: &str) -> io::Result<(File, PathBuf)> {
+        let mut number = 1_u64;
+        loop {
+            let path = self.path.join(format!("{name}#{number}"));
+            match private::file().create_new(true).open(&path) {
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+                opened => return opened.map(|file| (file, path)),
+            }
+        }
     }
 
     /// The objects of the segments from `base` on.
@@ -88,9 +117,13 @@ impl Folder {
         Ok(done)
     }
 
-    /// Removes the temporary files that killed archivers have left, as far as it can.
-    pub(crate) fn remove_abandoned(&self) {
+    /// Removes the temporary files that killed archivers have left, and makes all objects private,
+    /// as far as it can.
+    pub(crate) fn tidy(&self) {
         for name in self.names().iter().flatten() {
+            if Object::parse(name, 0).is_some() {
+                private::restrict(&self.path.join(name));
+            }
             let Some((target, _)) = name.split_once('#') else { continue };
             let file = self.path.join(name);
             let age = || file.metadata().ok()?.modified().ok()?.elapsed().ok();

@@ -116,7 +116,7 @@ impl Store {
         made.transpose().map_err(|error| unusable(url, &error))?;
         let store = Self::open(url)?;
         if let StoreBackend::Folder(folder) = &store.place {
-            folder.remove_abandoned();
+            folder.tidy();
         }
         Ok(store)
     }
@@ -327,6 +327,10 @@ impl Store {
     }
 
     async fn put_once(&self, name: &str, bytes: &Bytes, mode: PutMode) -> object_store::Result<()> {
+        if let StoreBackend::Folder(folder) = &self.place {
+            let (own, name, bytes) = (Arc::clone(folder), name.to_owned(), bytes.clone());
+            return folder.change(blocking(move || own.put(&name, &bytes, &mode))).await;
+        }
         let put = |objects: Arc<dyn ObjectStore>| {
             let (path, payload, mode) = (Path::from(name), bytes.clone().into(), mode.clone());
             async move { objects.put_opts(&path, payload, mode.into()).await.map(drop) }
@@ -334,7 +338,7 @@ impl Store {
         if let Some(objects) = self.without_checksums.get() {
             return put(Arc::clone(objects)).await;
         }
-        let Err(error) = self.change(put(Arc::clone(&self.objects))).await else { return Ok(()) };
+        let Err(error) = put(Arc::clone(&self.objects)).await else { return Ok(()) };
         // Some servers that speak S3 know no checksums.
         let is_about_checksum = |why: &str| {
             why.to_ascii_lowercase().contains("checksum") || why.contains("NotImplemented")
