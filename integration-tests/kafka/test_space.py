@@ -146,7 +146,7 @@ class Pins(Case):
         self.user.admin("delete_topics", ["secret"])
         ask(self.web, "DELETE", "secret")
         self.assertTrue(self.files_have("a secret record") and self.files_have("a secret chunk"))
-        self.cluster.loglog("topics", "clean")
+        self.cluster.loglog("topics", "clean", "--yes")
         self.assertFalse(self.files_have("a secret"))
         self.assertEqual(self.user.read("kept"), {0: "a kept record" + VALUE})
         self.assertEqual(ask(self.web, "GET", "kept").getheader("content-length"), "16396")
@@ -220,6 +220,61 @@ class SmallDisk(Case):
         self.user.admin("delete_topics", ["ledger"])
         await_well(self.cluster)
         self.assertEqual(len(self.user.read("small")), 2 * 64)
+
+    def fill_until_refused(self, topic):
+        self.producer = self.user.producer(message_timeout_ms=3000)
+        with self.assertRaises(KafkaException):
+            self.fill(topic, 48)
+        await_status(self.cluster, "new data is refused")
+
+    def delete_old(self, kind):
+        """Whether the command says that it is for good."""
+        return "for good" in self.cluster.loglog(kind, "delete", "old", "--yes").stderr
+
+    def assert_old_stays(self):
+        # Kafka's gateways look for topics to purge every five seconds.
+        with self.assertRaises(TimeoutError):
+            until("a purge", lambda: self.count_deleted() < 2, 12, pause=0.5)
+
+    def count_deleted(self):
+        lists = (self.cluster.loglog(kind, "undelete").stdout for kind in ("topics", "streams"))
+        return sum("old" in it for it in lists)
+
+    def write_old(self):
+        for topic in "old", "ledger":
+            self.user.create(topic, retention_ms=-1)
+        self.fill("old", 3)
+        self.assertEqual(ask(self.web, "PUT", "old", VALUE * 192).status, 201)
+
+    def test_deleted_data_stays_while_producers_have_room_and_goes_when_they_lack_it(self):
+        self.write_old()
+        self.fill("ledger", 26.5)
+        await_status(self.cluster, "must soon wait")
+        self.assertEqual([self.delete_old("topics"), self.delete_old("streams")], [False, False])
+        self.assert_old_stays()
+        self.fill("ledger", 5)
+        self.assertLess(self.count_deleted(), 2)
+
+    def test_deleted_data_behind_a_users_entry_stays_on_full_disks(self):
+        self.cluster.loglog("append", input="mine\n")
+        self.write_old()
+        self.fill_until_refused("ledger")
+        self.assertEqual([self.delete_old("topics"), self.delete_old("streams")], [False, False])
+        self.assert_old_stays()
+
+    def test_delete_and_replace_say_for_good_on_full_disks(self):
+        self.user.write("ledger", ["earlier"])
+        self.user.admin("delete_topics", ["ledger"])
+        self.write_old()
+        self.fill_until_refused("ledger")
+        replace = ["topics", "undelete", "ledger", "--replace"]
+        done = self.cluster.loglog(*replace, check=False, input="")
+        self.assertRegex(done.stderr, "for good\n.*--yes")
+        done = self.cluster.loglog("streams", "delete", "old", check=False, input="")
+        self.assertIn("for good", done.stderr)
+        self.assertTrue(self.delete_old("topics"))
+        self.user.write("ledger", [VALUE])
+        self.assertEqual(self.count_deleted(), 0)
 
     def test_deletions_pass_and_make_room_after_another_program_has_filled_the_disk(self):
         self.assertEqual(ask(self.web, "PUT", "old", "small").status, 201)

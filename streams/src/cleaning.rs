@@ -8,6 +8,7 @@ use loglog_gateway::blocks::Sequences;
 use loglog_gateway::cleaner::{Cleaner, LocalLimits, Report, Setback, Tenant};
 
 use crate::gateway::Gateway;
+use crate::store::Store;
 use crate::{checkpoint, tier, v1};
 
 impl Tenant for Gateway {
@@ -33,6 +34,14 @@ impl Tenant for Gateway {
 
     fn oldest_read_since(&self, at: u64) -> Option<u64> {
         self.store.switched(|it| it.head.oldest_read_since(at))
+    }
+
+    async fn erase_files(self: &Arc<Self>) -> Result<(), Setback> {
+        let _position = self.position.lock().await;
+        if self.store.has_inherited() {
+            return Err(Setback::passing("the store's streams are not in the log yet"));
+        }
+        self.with_store(Store::erase_removed_rows).await.map_err(Setback::lasting)
     }
 
     async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Setback> {

@@ -48,7 +48,7 @@ pub(crate) async fn answer(gateway: Result<Arc<Gateway>, Failure>, question: &Qu
             let permissions = &question.caller.permissions;
             let described = gateway.store.read(|it| describe(it, &stream, permissions, lost));
             let mut described = described.map_err(Failure::from)?;
-            described["is_kept_if_deleted"] = gateway.store.has_subjects().into();
+            described["is_kept_if_deleted"] = trash::would_stay(&gateway, &stream).await?.into();
             described
         }
         "/messages" => messages(&gateway, question).await?,

@@ -18,10 +18,8 @@ use crate::error::{GatewayError, StoreError};
 use crate::gateway::Gateway;
 use crate::notices::teller;
 use crate::options::Options;
-use crate::store::{Draft, Store};
+use crate::store::{Draft, KEPT, Store};
 use crate::{tier, trash, upgrade, upkeep, uploads, v1};
-
-const KEPT: &str = "streams-before-switch.redb";
 
 pub(crate) struct Runner<'a> {
     pub(crate) log: Client,

@@ -28,7 +28,7 @@ use crate::gateway::Gateway;
 use crate::memory::{Memory, left_of};
 use crate::metrics::Metrics;
 use crate::reply::{Failure, Reply};
-use crate::{console, headers, list, paths, read, topics, trash, version, write};
+use crate::{console, headers, list, paths, read, topics, version, write};
 
 /// How long a health check waits for the log.
 const READY_WAIT: Duration = Duration::from_secs(2);
@@ -235,7 +235,6 @@ impl Routes {
                         "the streams lie in the stores alone: /health/ready says why",
                     ));
                 }
-                trash::purge_all(&gateway).await?;
                 let hold = gateway.progress.unless_ended(gateway.cleaner.wish(true)).await;
                 let hold = hold.map_err(Failure::unavailable)?.map_err(Failure::unavailable)?;
                 let answer = format!("{}\n", serde_json::json!({ "offset": hold }));

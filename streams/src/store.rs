@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::ops::Deref;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
@@ -44,6 +45,8 @@ use crate::v1;
 
 /// The same for every version, so that an earlier release finds the store and refuses it.
 pub(crate) const FILE: &str = "streams-1.redb";
+/// The name of a store that has streams which its replacement lacks.
+pub(crate) const KEPT: &str = "streams-before-switch.redb";
 const DRAFT_PREFIX: &str = "streams-draft";
 
 const STATE: Schema<(), State> = Schema::new("state");
@@ -72,6 +75,21 @@ pub(crate) struct Store {
 
 /// A store that is to replace another.
 pub(crate) struct Draft(Store, DraftFile);
+
+/// The store as it was at one moment.
+pub(crate) struct Snapshot {
+    transaction: ReadTransaction,
+    /// Keeps the file open if the store moves into another one.
+    _database: Arc<Database>,
+}
+
+impl Deref for Snapshot {
+    type Target = ReadTransaction;
+
+    fn deref(&self) -> &ReadTransaction {
+        &self.transaction
+    }
+}
 
 /// How far a store has got, and how much it holds.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -135,6 +153,7 @@ impl Field for State {
 }
 
 pub(crate) fn lock_folder(dir: &Path) -> Result<Arc<Folder>, StoreError> {
+    private::restrict(&dir.join(KEPT));
     Folder::lock(dir, FILE, DRAFT_PREFIX).map(Arc::new)
 }
 
@@ -302,8 +321,10 @@ impl Store {
         })
     }
 
-    pub(crate) fn snapshot(&self) -> Result<ReadTransaction, StoreError> {
-        self.with(|database| Ok(database.begin_read()?))
+    pub(crate) fn snapshot(&self) -> Result<Snapshot, StoreError> {
+        let database = self.database();
+        let transaction = self.watched(|| Ok(database.begin_read()?))?;
+        Ok(Snapshot { transaction, _database: database })
     }
 
     fn database(&self) -> Arc<Database> {
@@ -581,6 +602,13 @@ impl Store {
             draft.0.has_data.store(!is_switched, Relaxed);
             Ok(draft)
         })
+    }
+
+    /// Moves into a new file, so that no free page keeps a removed row, and removes old stores.
+    /// No data may be [inherited](Self::has_inherited), and no entry may be applied meanwhile.
+    pub(crate) fn erase_removed_rows(&self) -> Result<(), StoreError> {
+        self.adopt(&self.copied_draft(&|| true)?)?;
+        self.folder.remove_old_stores(&[KEPT])
     }
 
     /// Continues with `draft`, whose last sync must have the same entries as this store.

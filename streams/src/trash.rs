@@ -1,11 +1,12 @@
-//! Lists deleted streams, brings them back, and purges them: on request, and when disks run short.
+//! Lists deleted streams, brings them back, and purges them: on request, and if writes would stop.
 
 use std::cmp::Reverse;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_gateway::cleaner::{Purpose, heavier_half};
+use loglog_gateway::blocks::SequenceId;
+use loglog_gateway::cleaner::Shortage;
 use loglog_gateway::shell::audit::Change;
 use loglog_ingress::console::{Question, Refused};
 use loglog_ingress::permissions::Kind;
@@ -16,8 +17,8 @@ use tokio::time::sleep;
 use crate::apply::TRASH;
 use crate::chunks::stream_id;
 use crate::command::{Action, PURGED_MAX, TEXT_BYTES_MAX, TrashKey};
+use crate::error::StoreError;
 use crate::gateway::{Gateway, command};
-use crate::list;
 use crate::pages::View;
 use crate::paths::{self, ROOT};
 use crate::reply::Failure;
@@ -32,8 +33,8 @@ struct Deleted {
     key: TrashKey,
     deleted_ms: u64,
     stream: Stream,
-    /// Of the deleted streams that it is a fork of.
-    held_bytes: u64,
+    /// See [`held_sequences`].
+    sequences: Vec<SequenceId>,
 }
 
 impl Deleted {
@@ -44,6 +45,19 @@ impl Deleted {
             "deleted_unix_ms": self.deleted_ms, "kept_until_unix_ms": self.key.0,
         })
     }
+}
+
+/// The stream's own sequence, and those of its deleted sources that no other living fork keeps.
+fn held_sequences(view: &View, stream: &Stream) -> Result<Vec<SequenceId>, StoreError> {
+    let (mut parent, mut ids) = (stream.parent, vec![stream_id(stream.id)]);
+    let is_held = |it: &Stream| it.is_deleted && it.forks <= (!stream.is_gone()).into();
+    while let Some(id) = parent
+        && let Some(deleted) = view.stream(id)?.filter(is_held)
+    {
+        ids.push(stream_id(id));
+        parent = deleted.parent;
+    }
+    Ok(ids)
 }
 
 /// Those that `is_wanted`, the one that was deleted last first.
@@ -61,8 +75,8 @@ async fn find(
             for row in TRASH.read(&snapshot)?.starting_at(&(0, 0))? {
                 let (key, deleted_ms) = row?;
                 if let Some(stream) = view.stream(key.1)?.filter(&is_wanted) {
-                    let held_bytes = list::held_bytes(&view, &stream)?;
-                    found.push(Deleted { key, deleted_ms, stream, held_bytes });
+                    let sequences = held_sequences(&view, &stream)?;
+                    found.push(Deleted { key, deleted_ms, stream, sequences });
                 }
             }
             Ok(found)
@@ -151,12 +165,38 @@ pub(crate) async fn undelete(
 
 /// Answers with the streams that it has purged, which may be none.
 pub(crate) async fn purge(gateway: &Arc<Gateway>, question: &Question) -> Result<Value, Refused> {
+    if question.optional::<String>("name")?.is_none() {
+        return purge_all(gateway, question).await;
+    }
     let (path, found) = named(gateway, question).await?;
     if !question.optional("dry_run")?.unwrap_or(false) {
         for some in found.chunks(PURGED_MAX) {
             let action = Action::Purge(some.iter().map(|it| it.key).collect());
             submit(gateway, question, ("", action), format!("purge the deleted stream {path}"))
                 .await?;
+        }
+    }
+    Ok(found.iter().take(LISTED_MAX).map(Deleted::describe).collect())
+}
+
+/// Purges the streams that were deleted up to the time `until`, which a caller takes from a dry
+/// run. So none goes that was deleted after the caller has looked.
+async fn purge_all(gateway: &Arc<Gateway>, question: &Question) -> Result<Value, Refused> {
+    question.caller.may(Right::Manage)?;
+    let is_dry_run = question.optional("dry_run")?.unwrap_or(false);
+    let until = match question.optional("until")? {
+        Some(until) => until,
+        None if is_dry_run => u64::MAX,
+        None => return Err(Refused::bad("add the parameter name, or until for all streams")),
+    };
+    let mut found = find(gateway, |_| true).await?;
+    found.retain(|it| it.deleted_ms <= until);
+    if !is_dry_run {
+        for some in found.chunks(PURGED_MAX) {
+            let action = Action::Purge(some.iter().map(|it| it.key).collect());
+            let paths: Vec<_> = some.iter().map(|it| it.stream.path.as_str()).collect();
+            let what = format!("purge the deleted streams {}", paths.join(", "));
+            submit(gateway, question, ("", action), what).await?;
         }
     }
     Ok(found.iter().take(LISTED_MAX).map(Deleted::describe).collect())
@@ -170,34 +210,36 @@ async fn purge_keys(gateway: &Gateway, keys: Vec<TrashKey>) -> Result<(), Failur
     Ok(())
 }
 
-pub(crate) async fn purge_all(gateway: &Arc<Gateway>) -> Result<(), Failure> {
-    gateway.catch_up().await?;
-    purge_keys(gateway, find(gateway, |_| true).await?.iter().map(|it| it.key).collect()).await
+/// With a tier there is none that a purge would end, since old streams leave the nodes anyway.
+fn shortage(gateway: &Gateway) -> Option<Shortage> {
+    gateway.cleaner.shortage().filter(|_| gateway.tier.is_none())
 }
 
-/// Purges the largest deleted streams whenever the disks are short of space, for ever.
+/// The deleted streams that no living fork keeps.
+async fn candidates(gateway: &Arc<Gateway>) -> Result<Vec<(Vec<SequenceId>, TrashKey)>, Failure> {
+    let found = find(gateway, Stream::is_gone).await?;
+    Ok(found.into_iter().map(|it| (it.sequences, it.key)).collect())
+}
+
+/// Whether this stream could be brought back, if it were deleted now.
+pub(crate) async fn would_stay(gateway: &Arc<Gateway>, stream: &Stream) -> Result<bool, Failure> {
+    if !gateway.store.has_subjects() {
+        return Ok(false);
+    }
+    let Some(shortage) = shortage(gateway).filter(|_| stream.forks == 0) else { return Ok(true) };
+    let own = gateway.store.read(|view| held_sequences(view, stream))?;
+    let deleted = candidates(gateway).await?;
+    Ok(!gateway.store.sequences(|all| shortage.threatens(all, deleted, own)))
+}
+
+/// Purges the largest deleted streams whenever writes would otherwise stop, for ever.
 pub(crate) async fn make_room(gateway: &Arc<Gateway>) -> Infallible {
     loop {
         sleep(ROOM_INTERVAL).await;
-        let report = gateway.cleaner.report();
-        let has_room = !report.is_short && gateway.cleaner.may_write(Purpose::Data);
-        // With a tier, old streams leave the nodes anyway.
-        if has_room || gateway.tier.is_some() {
-            continue;
-        }
-        let Ok(found) = find(gateway, |it| it.is_gone()).await else { continue };
-        let weigh = |it: &Deleted| {
-            let own = gateway.store.sequences(|all| {
-                let sequence = all.get(stream_id(it.key.1))?;
-                Some(
-                    sequence.body_bytes().saturating_sub(sequence.bytes_before(report.start.get())),
-                )
-            });
-            // A fork may be all that keeps its deleted source.
-            (own.unwrap_or(0) + it.held_bytes, it.key)
-        };
-        let due = heavier_half(found.iter().map(weigh).collect(), report.sizes);
+        let Some(shortage) = shortage(gateway) else { continue };
+        let Ok(deleted) = candidates(gateway).await else { continue };
+        let due = gateway.store.sequences(|all| shortage.choose(all, deleted));
         // What fails is tried again.
-        let _ = purge_keys(gateway, due.collect()).await;
+        let _ = purge_keys(gateway, due).await;
     }
 }

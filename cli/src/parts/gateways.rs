@@ -126,7 +126,7 @@ fn unusable(dir: &Path, error: impl Display) -> String {
 /// Moves away the folder of a log that was since recovered or put back from a copy. Returns what to
 /// tell.
 fn set_aside(dir: &Path) -> String {
-    let aside = dir.with_extension("old");
+    let aside = loglog_gateway::shell::folder::set_aside_path(dir);
     let moved = match std::fs::remove_dir_all(&aside) {
         Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
         _ => std::fs::rename(dir, &aside),

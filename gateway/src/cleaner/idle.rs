@@ -4,10 +4,10 @@
 //! offset. So a copy of it lets the hold move, and those gateways can still start.
 
 use loglog_client::checkpoint::{self, Checkpoint, KAFKA, Owners, Reader, STREAMS, Writer};
-use loglog_client::{HeldCursor, Length, Offset};
+use loglog_client::{HeldCursor, Holds, Length, Offset};
 
 use super::plan::Facts;
-use super::{Cleaner, Setback};
+use super::{Cleaner, Setback, Sizes};
 
 /// The state of gateways that never had data is far smaller.
 const STATE_BYTES_MAX: u64 = 64 << 10;
@@ -25,9 +25,8 @@ impl Idle {
         Facts { holds, held, sizes, .. }: &'a Facts,
     ) -> Option<&'a HeldCursor> {
         holds.holds.first().filter(|it| {
-            [KAFKA, STREAMS].contains(&it.name.as_str())
+            may_be_unused(it)
                 && it.hold < held.hold
-                && it.live_bytes <= STATE_BYTES_MAX
                 && holds.end - it.hold > Length::new(2 * sizes.dead())
                 && self.hopeless != Some(it.cursor)
         })
@@ -51,13 +50,31 @@ impl Idle {
     }
 }
 
+fn may_be_unused(held: &HeldCursor) -> bool {
+    [KAFKA, STREAMS].contains(&held.name.as_str()) && held.live_bytes <= STATE_BYTES_MAX
+}
+
+/// The checkpoint of a hold that can be moved so, and a later offset at which it is the state.
+pub(super) async fn quiet_checkpoint(
+    cleaner: &Cleaner,
+    held: &HeldCursor,
+    holds: &Holds,
+    sizes: Sizes,
+) -> Result<Option<(Checkpoint, Offset)>, Setback> {
+    if !may_be_unused(held) {
+        return Ok(None);
+    }
+    // The hold lies before its checkpoint's state if that points at anything.
+    let old = checkpoint::at(&cleaner.log, &held.name, held.cursor).await?;
+    let Some(old) = old.filter(|it| it.at == held.hold) else { return Ok(None) };
+    Ok(quiet_until(cleaner, &held.name, old, holds, sizes).await?.map(|at| (old, at)))
+}
+
 /// Returns whether the hold has moved.
 async fn carry(cleaner: &Cleaner, held: &HeldCursor, facts: &Facts) -> Result<bool, Setback> {
     let (log, name) = (&cleaner.log, held.name.as_str());
-    // The hold lies before its checkpoint's state if that points at anything.
-    let old = checkpoint::at(log, name, held.cursor).await?.filter(|it| it.at == held.hold);
-    let Some(old) = old else { return Ok(false) };
-    let Some(at) = quiet_until(cleaner, name, old, facts).await? else { return Ok(false) };
+    let quiet = quiet_checkpoint(cleaner, held, &facts.holds, facts.sizes).await?;
+    let Some((old, at)) = quiet else { return Ok(false) };
     let (mut reader, mut writer) = (Reader::new(log, name, old), Writer::new(log, name, at));
     while let Some(piece) = reader.next().await.map_err(|error| match error {
         checkpoint::ReadError::Log(error) => error.into(),
@@ -74,7 +91,8 @@ async fn quiet_until(
     cleaner: &Cleaner,
     name: &str,
     old: Checkpoint,
-    Facts { holds, sizes, .. }: &Facts,
+    holds: &Holds,
+    sizes: Sizes,
 ) -> Result<Option<Offset>, Setback> {
     if cleaner.observed.lock().owners.commands_end(name) <= old.at {
         return Ok(Some(holds.end));

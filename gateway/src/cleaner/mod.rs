@@ -7,6 +7,7 @@
 
 mod archive;
 mod budget;
+mod erasing;
 mod idle;
 mod jobs;
 mod observed;
@@ -23,6 +24,7 @@ mod waits;
 mod worker;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,9 +43,10 @@ use tokio::time::{Instant, sleep};
 use self::archive::ArchiveWatch;
 use self::budget::Budget;
 pub use self::budget::Purpose;
+use self::erasing::Erasure;
 use self::observed::Observed;
 pub(crate) use self::obstacles::PINS;
-pub use self::purging::heavier_half;
+pub use self::purging::Shortage;
 pub use self::runs::Run;
 pub use self::sizes::Sizes;
 pub use self::survey::LocalLimits;
@@ -87,6 +90,9 @@ pub trait Tenant: Send + Sync + 'static {
     fn write_checkpoint(
         self: &Arc<Self>,
     ) -> impl Future<Output = Result<Checkpoint, Setback>> + Send;
+
+    /// Moves the store into a new file with all that is applied, and removes its earlier files.
+    fn erase_files(self: &Arc<Self>) -> impl Future<Output = Result<(), Setback>> + Send;
 
     /// Whether a job of its own is due, such as compaction or blocks for inherited rows.
     fn has_work(&self, jobs: &mut Self::Jobs, report: &Report) -> bool;
@@ -188,6 +194,12 @@ pub struct Report {
     is_inheriting: bool,
     /// Whether clients' data is refused soon, or already.
     pub is_short: bool,
+    /// Whether writes stop unless live data goes.
+    needs_purge: bool,
+    /// While there is no room for copies: the newest checkpoint, or another service's hold before
+    /// it. No trim gets further.
+    stuck_at: Option<Offset>,
+    deleted_bytes: u64,
     budget: Budget,
     /// While space is short: the topic or stream that takes the most.
     largest: Option<String>,
@@ -247,12 +259,15 @@ pub struct Cleaner {
     unit: Option<u64>,
     reads: Quota,
     archive: ArchiveWatch,
+    erasure: Erasure,
     /// Wakes the cleaner's reads from the archive while a producer waits or is refused.
     is_pressed: Notify,
     observed: Mutex<Observed>,
     /// The last block or checkpoint of this gateway ends here.
     own_work_end: Mutex<Offset>,
     report: Mutex<Report>,
+    /// While space is short: see [`Shortage::reach`].
+    trim_reach: Mutex<Option<Range<Offset>>>,
     totals: Mutex<Totals>,
     wishes: Mutex<Vec<Wish>>,
     is_wished: Notify,
@@ -279,9 +294,11 @@ impl Cleaner {
             unit,
             reads: Quota::new(READS_MAX),
             archive: ArchiveWatch::default(),
+            erasure: Erasure::default(),
             is_pressed: Notify::new(),
             own_work_end: Mutex::default(),
             report: Mutex::default(),
+            trim_reach: Mutex::default(),
             totals: Mutex::default(),
             wishes: Mutex::default(),
             is_wished: Notify::new(),
@@ -291,6 +308,7 @@ impl Cleaner {
     /// To be called for each entry before it is applied.
     pub fn note(&self, entry: &Entry) {
         self.observed.lock().note(entry, self.name);
+        self.erasure.note(entry);
     }
 
     pub fn report(&self) -> Report {
@@ -304,6 +322,7 @@ impl Cleaner {
         space.pinned_bytes = report.pinned_by().map_or(0, |_| report.dead_bytes);
         (space.copied_bytes, space.waits) = (totals.copied_bytes, totals.waits.count);
         space.waited_ms = totals.waits.time.as_millis().try_into().unwrap_or(u64::MAX);
+        space.erased_before = self.erasure.done();
         space
     }
 

@@ -10,9 +10,10 @@ use super::plan::{Facts, Plan};
 use super::sizes::Sizes;
 
 pub(super) const NOT_FREED: &str = "space cannot be freed";
+pub(super) const TRIMS_REFUSED: &str = "trims_refused";
 /// The codes of the troubles that pin dead bytes.
 pub(crate) const PINS: [&str; 4] =
-    ["entry_stops_trims", "cursor_stops_trims", "hold_stops_trims", "trims_refused"];
+    ["entry_stops_trims", "cursor_stops_trims", "hold_stops_trims", TRIMS_REFUSED];
 
 /// If the log's start has not moved for so long, on large disks, nobody is about to move it. It is
 /// more than another gateway waits before it takes over.
@@ -47,6 +48,8 @@ pub(super) struct Obstacles {
     watched_at: Option<Instant>,
     /// Since when the log is too long.
     exceeded_since: Option<Instant>,
+    /// Since when producers have next to no room, and the most live bytes since then.
+    cramped: Option<(Instant, u64)>,
     /// The log's end at two earlier times, the older one first.
     ends: Option<[(Offset, Instant); 2]>,
 }
@@ -74,6 +77,19 @@ impl Obstacles {
         if now - newer.1 >= GROWTH_WINDOW {
             *older = std::mem::replace(newer, (holds.end, now));
         }
+    }
+
+    /// Whether writes stop unless live data goes. To be called in each round.
+    pub(super) fn needs_purge(&mut self, Facts { holds, sizes, .. }: &Facts, plan: &Plan) -> bool {
+        if !plan.pace.is_cramped(plan.budget.room(holds.end)) {
+            self.cramped = None;
+            return false;
+        }
+        // After a purge the cleaner gets time to free that space, before more is purged.
+        self.cramped.take_if(|(_, live)| plan.all_live.saturating_add(sizes.step()) <= *live);
+        let (since, live) = self.cramped.unwrap_or((Instant::now(), 0));
+        self.cramped = Some((since, live.max(plan.all_live)));
+        plan.budget.is_low_with(plan.all_live) || self.has_stalled(since, *sizes)
     }
 
     /// Whether nothing was trimmed for long, counted from `since` at the earliest.

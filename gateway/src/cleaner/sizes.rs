@@ -46,6 +46,10 @@ impl Sizes {
         time.mul_f64(self.unit as f64 / UNIT_MAX as f64)
     }
 
+    pub(super) const fn segment(self) -> u64 {
+        self.segment
+    }
+
     /// The weight of a full block.
     pub fn block(self) -> usize {
         in_memory((self.unit / 64).min(BLOCK_BYTES_MAX))

@@ -5,7 +5,7 @@ use loglog_client::Trouble;
 use super::{Cleaner, REFUSED, Report, Room};
 
 const MAKE_ROOM: &str = "add space, or remove what `loglog status` names as an obstacle. Otherwise \
-    lower the retention or min.compaction.lag.ms of topics, or delete topics or streams";
+    lower the retention or min.compaction.lag.ms of topics, or delete topics or streams with --purge";
 
 impl Cleaner {
     /// Why an operator must look.
@@ -16,17 +16,18 @@ impl Cleaner {
             Trouble::warning("switch_copying", self.name, problem, "keep their folders")
         });
         let own = [
-            self.shortage(&report),
+            self.lack_of_space(&report),
             self.waiting(),
             self.cost(&report),
             self.outage(),
             loss(&report),
             inheriting,
+            self.erasure.trouble(),
         ];
         own.into_iter().flatten().chain(report.obstacles).collect()
     }
 
-    fn shortage(&self, Report { largest, is_short, .. }: &Report) -> Option<Trouble> {
+    fn lack_of_space(&self, Report { largest, is_short, .. }: &Report) -> Option<Trouble> {
         let subject = largest.as_deref().unwrap_or("disks");
         let most = largest.as_ref().map(|it| format!(", and {it} takes the most space"));
         let most = most.unwrap_or_default();

@@ -17,7 +17,7 @@ use super::obstacles::{NOT_FREED, Obstacles, is_stuck};
 use super::plan::{Facts, Plan, Saved, Wished, plan};
 use super::sizes::Sizes;
 use super::survey::{self, Place, Scope, Survey};
-use super::{Cleaner, Purpose, Report, Setback, Tenant, Wish, jobs};
+use super::{Cleaner, Purpose, Report, Setback, Tenant, Wish, erasing, jobs, purging};
 
 /// Between two rounds, unless the log grows by [`Sizes::step`] before.
 const REST: Duration = Duration::from_secs(1);
@@ -75,6 +75,8 @@ pub async fn run<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infa
     let cleaner = service.cleaner();
     tokio::select! {
         never = cleaner.archive.run(&cleaner.log) => never,
+        never = erasing::run(&service) => never,
+        never = purging::look_ahead(cleaner) => never,
         never = run_rounds(Arc::clone(&service), tell) => never,
     }
 }
@@ -393,7 +395,7 @@ impl<S: Tenant> Worker<S> {
         Ok(())
     }
 
-    fn publish(&self, Look { facts, survey, plan, lost_in_archive }: &Look) -> Report {
+    fn publish(&mut self, Look { facts, survey, plan, lost_in_archive }: &Look) -> Report {
         let (Facts { holds, held, sizes, .. }, service) = (facts, &self.service);
         let (budget, cleaner) = (plan.budget, service.cleaner());
         let is_hindered = !cleaner.report.lock().obstacles.is_empty();
@@ -402,6 +404,11 @@ impl<S: Tenant> Worker<S> {
             && (budget.is_low_with(plan.all_live)
                 || is_hindered
                 || plan.pace.is_cramped(budget.room(holds.end)));
+        let needs_purge = self.obstacles.needs_purge(facts, plan);
+        let stuck_at = is_stuck(facts, plan).then(|| {
+            let others = holds.holds.iter().filter(|it| it.name != held.name).map(|it| it.hold);
+            others.fold(facts.saved.map_or(held.hold, |it| it.replay_from), Offset::min)
+        });
         let is_largest = is_short && plan.live >= plan.all_live / 2;
         let largest = is_largest.then(|| service.sequences(survey::largest_topic)).flatten();
         let [largest, lost_in_archive] =
@@ -426,6 +433,9 @@ impl<S: Tenant> Worker<S> {
             is_inheriting: survey.has_inherited
                 || (report.is_inheriting && self.checkpoint.is_none()),
             is_short,
+            needs_purge,
+            stuck_at,
+            deleted_bytes: survey.deleted_bytes,
             budget,
             largest,
             lost_in_archive,

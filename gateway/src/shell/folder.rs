@@ -1,11 +1,12 @@
 //! A gateway's `--data`: one store, and drafts that are to replace it.
 
 use std::fs::{self, File, TryLockError};
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use loglog_platform::private;
 
+use super::setting::is_daemon;
 use crate::error::StoreError;
 
 /// No other gateway can use the folder while this lives.
@@ -18,6 +19,15 @@ pub struct Folder {
 /// The place for a new store until it is whole. So an old one stays if no new one can be built.
 /// Unless it is adopted, its file goes with it.
 pub struct DraftFile(PathBuf);
+
+/// Where a daemon moves a gateway's folder that is of another log.
+pub fn set_aside_path(dir: &Path) -> PathBuf {
+    dir.with_extension("old")
+}
+
+fn unless_missing(removed: io::Result<()>) -> io::Result<()> {
+    removed.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
 
 impl Folder {
     /// Makes the folder if it is missing, and removes the drafts that a crash has left.
@@ -56,6 +66,21 @@ impl Folder {
             Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error.into()),
             _ => Ok(kept),
         }
+    }
+
+    /// Removes the stores that nothing reads: those that were [kept](Self::keep_store) under these
+    /// names, and the folder that a daemon has set aside. What lies beside the folder of a separate
+    /// program is the operator's.
+    pub fn remove_old_stores(&self, kept: &[&str]) -> Result<(), StoreError> {
+        for name in kept {
+            unless_missing(fs::remove_file(self.file.with_file_name(name)))?;
+        }
+        if is_daemon()
+            && let Some(dir) = self.file.parent()
+        {
+            unless_missing(fs::remove_dir_all(set_aside_path(dir)))?;
+        }
+        Ok(())
     }
 
     pub fn draft(&self) -> DraftFile {

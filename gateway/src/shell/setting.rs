@@ -31,8 +31,12 @@ pub fn name_keys() {
     IS_DAEMON.store(true, Relaxed);
 }
 
+pub(super) fn is_daemon() -> bool {
+    IS_DAEMON.load(Relaxed)
+}
+
 impl fmt::Display for Setting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if IS_DAEMON.load(Relaxed) { self.1 } else { self.0 })
+        f.write_str(if is_daemon() { self.1 } else { self.0 })
     }
 }

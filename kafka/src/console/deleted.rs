@@ -8,6 +8,7 @@ use loglog_ingress::rights::Right;
 use serde_json::{Value, json};
 
 use super::{Asked, Found, topics};
+use crate::duties::purging::PURGED_MAX;
 use crate::gateway::upgrade::check_renaming;
 use crate::state::command::Command;
 use crate::state::deletion::KEPT_MS;
@@ -82,13 +83,40 @@ pub(super) async fn undelete(asked: &Asked<'_>) -> Found {
 
 /// Answers with the topics that it has purged, which may be none.
 pub(super) async fn purge(asked: &Asked<'_>) -> Found {
-    let name: String = asked.question.required("name")?;
+    let Some(name) = asked.question.optional::<String>("name")? else {
+        return purge_all(asked).await;
+    };
     asked.question.caller.may_use(Right::Trim, Kind::Topic, &name)?;
     let all = chosen(asked)?;
     let described = describe_all(asked, &all);
     if !all.is_empty() && !asked.is_dry_run()? {
         let command = Command::PurgeTopics(all.iter().map(Deleted::deletion).collect());
         asked.submit(command, format!("purge the deleted topic {name}")).await?;
+    }
+    Ok(described)
+}
+
+/// Purges the topics that were deleted up to the offset `until`, which a caller takes from a dry
+/// run. So none goes that the caller has not seen.
+async fn purge_all(asked: &Asked<'_>) -> Found {
+    asked.question.caller.may(Right::Manage)?;
+    let is_dry_run = asked.is_dry_run()?;
+    let until = match asked.question.optional("until")? {
+        Some(until) => until,
+        None if is_dry_run => u64::MAX,
+        None => return Err(Refused::bad("add the parameter name, or until for all topics")),
+    };
+    let mut all: Vec<_> =
+        asked.gateway.replica().state.topics.deleted().values().cloned().collect();
+    all.retain(|it| it.deleted_at <= until);
+    all.sort_by_key(|it| Reverse(it.deleted_at));
+    let described = describe_all(asked, &all);
+    if !is_dry_run {
+        for some in all.chunks(PURGED_MAX) {
+            let command = Command::PurgeTopics(some.iter().map(Deleted::deletion).collect());
+            let names: Vec<_> = some.iter().map(|it| it.name.as_str()).collect();
+            asked.submit(command, format!("purge the deleted topics {}", names.join(", "))).await?;
+        }
     }
     Ok(described)
 }

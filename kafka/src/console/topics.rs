@@ -6,6 +6,7 @@ use loglog_ingress::rights::Right;
 use serde_json::json;
 
 use super::{Asked, Found, no_topic};
+use crate::duties::purging;
 use crate::state::command::Command;
 use crate::state::settings::{Settings, conflicts};
 use crate::state::topics::{Topic, check_not_internal};
@@ -102,7 +103,7 @@ pub(super) async fn delete(asked: &Asked<'_>) -> Found {
     asked.question.caller.may_use(Right::Trim, Kind::Topic, &name)?;
     let mut described = describe(asked)?;
     let topic = asked.gateway.replica().state.topics.get(&name)?.clone();
-    described["is_kept"] = asked.gateway.replica().state.would_keep(&topic).into();
+    described["is_kept"] = purging::would_stay(&asked.gateway, &topic).into();
     if !asked.is_dry_run()? {
         let command = Command::DeleteTopic { name, id: topic.id };
         described["offset"] = asked.submit_described(command).await?.at.into();

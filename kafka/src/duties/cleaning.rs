@@ -66,6 +66,10 @@ impl Tenant for Gateway {
         self.replica().state.topics.describe(topic)
     }
 
+    async fn erase_files(self: &Arc<Self>) -> Result<(), Setback> {
+        self.erase_removed_rows().await
+    }
+
     async fn write_checkpoint(self: &Arc<Self>) -> Result<Checkpoint, Setback> {
         checkpoint::write(self).await
     }

@@ -1,6 +1,7 @@
 //! Opens the store in `--data`, or builds a new one from the log.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use loglog_client::checkpoint::{self as found, Checkpoint};
 use loglog_client::{Client, Ends, Offset};
@@ -20,7 +21,7 @@ use crate::v1;
 const FILE: &str = "kafka.redb";
 const DRAFT_PREFIX: &str = "kafka-draft";
 
-pub(crate) struct Folder(folder::Folder);
+pub(crate) struct Folder(Arc<folder::Folder>);
 
 /// A new store, and the offset up to which it has the state.
 struct Draft {
@@ -31,7 +32,7 @@ struct Draft {
 
 impl Folder {
     pub(crate) fn lock(path: &Path) -> StoreResult<Self> {
-        folder::Folder::lock(path, FILE, DRAFT_PREFIX).map(Self)
+        folder::Folder::lock(path, FILE, DRAFT_PREFIX).map(Arc::new).map(Self)
     }
 
     pub(crate) fn has_store(&self) -> bool {
@@ -54,7 +55,7 @@ impl Folder {
             check_continued(log, KAFKA, last).await?;
         }
         resume_at(log, replica.end()).await?;
-        Ok((store, replica))
+        Ok((store.in_folder(Arc::clone(&self.0)), replica))
     }
 
     /// Replaces the store by one with the state of the newest checkpoint, or else with the earliest
@@ -82,7 +83,7 @@ impl Folder {
                 self.without_cursor(log, (ends, knows_start), no_topics_trimmed, logger).await?
             }
         };
-        let built = blocking(move || {
+        let (store, replica) = blocking(move || {
             let mut replica = Replica::load(&store.view()?)?;
             replica.begin_at(cluster, at);
             store.write(&replica.take_changes(Vec::new()), Durability::Immediate)?;
@@ -90,7 +91,7 @@ impl Folder {
         })
         .await?;
         self.0.adopt(&file, || ())?;
-        Ok(built)
+        Ok((store.in_folder(Arc::clone(&self.0)), replica))
     }
 
     async fn load(

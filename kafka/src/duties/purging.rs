@@ -1,51 +1,54 @@
-//! Purges deleted topics once their day is over, and sooner while the disks are short of space.
+//! Purges deleted topics once their day is over, and sooner if writes would otherwise stop.
 
-use loglog_gateway::cleaner::{Report, Sizes, heavier_half};
+use loglog_gateway::blocks::SequenceId;
+use loglog_gateway::cleaner::Shortage;
 
 use crate::error::Verdict;
 use crate::gateway::Gateway;
 use crate::state::State;
 use crate::state::command::{Command, Deletion};
 use crate::state::deletion::KEPT_MS;
-use crate::state::topics::Deleted;
+use crate::state::topics::{Deleted, Topic};
 
 /// The most topics in one command, so that its entry stays small enough for full disks.
-const PURGED_MAX: usize = 100;
+pub(crate) const PURGED_MAX: usize = 100;
 
-/// The nodes need space.
-#[derive(Clone, Copy)]
-pub(crate) struct Shortage {
-    /// The start of their log. What lies before it frees none.
-    pub(crate) start: u64,
-    /// Whether tiered topics leave the nodes anyway.
-    pub(crate) has_archive: bool,
-    pub(crate) sizes: Sizes,
+/// The partitions whose space only a purge frees. With an archive, tiered ones leave the nodes.
+fn local_partitions(topic: &Topic, has_archive: bool) -> Vec<SequenceId> {
+    let leaves = has_archive && topic.settings.is_tiered();
+    if leaves { Vec::new() } else { topic.partition_ids().collect() }
 }
 
-pub(crate) fn due(state: &State, shortage: Option<Shortage>) -> Vec<Deletion> {
+fn candidates(state: &State, has_archive: bool) -> Vec<(Vec<SequenceId>, Deletion)> {
+    let deleted = state.topics.deleted().values();
+    deleted.map(|it| (local_partitions(&it.topic, has_archive), it.deletion())).collect()
+}
+
+pub(crate) fn due(state: &State, shortage: Option<&Shortage>, has_archive: bool) -> Vec<Deletion> {
     let (deleted, old) = (state.topics.deleted().values(), state.clock.older_than(KEPT_MS));
-    let (mut due, young): (Vec<_>, Vec<_>) = deleted.partition(|it| it.deleted_at < old);
-    if let Some(Shortage { start, has_archive, sizes }) = shortage {
-        let local_bytes = |it: &Deleted| {
-            let sequences = it.topic.partition_ids().filter_map(|id| state.sequences.get(id));
-            sequences.map(|it| it.body_bytes().saturating_sub(it.bytes_before(start))).sum()
-        };
-        let local = young.into_iter().filter(|it| !(has_archive && it.topic.settings.is_tiered()));
-        due.extend(heavier_half(local.map(|it| (local_bytes(it), it)).collect(), sizes));
+    let due: Vec<_> = deleted.filter(|it| it.deleted_at < old).map(Deleted::deletion).collect();
+    match shortage {
+        // Those whose day is over may make enough room.
+        Some(it) if due.is_empty() => it.choose(&state.sequences, candidates(state, has_archive)),
+        _ => due,
     }
-    due.into_iter().map(Deleted::deletion).collect()
+}
+
+/// Whether this topic could be brought back, if it were deleted now.
+pub(crate) fn would_stay(gateway: &Gateway, topic: &Topic) -> bool {
+    let (shortage, has_archive) = (gateway.cleaner.shortage(), gateway.log.has_archive());
+    let state = &gateway.replica().state;
+    let is_threatened = shortage.is_some_and(|it| {
+        let own = local_partitions(topic, has_archive);
+        it.threatens(&state.sequences, candidates(state, has_archive), own)
+    });
+    state.would_keep(topic) && !is_threatened
 }
 
 pub(crate) async fn purge_due(gateway: &Gateway) -> Verdict {
-    let Report { is_short, start, sizes, .. } = gateway.cleaner.report();
-    let shortage = Shortage { start: start.get(), has_archive: gateway.log.has_archive(), sizes };
-    let shortage = (is_short || gateway.is_full()).then_some(shortage);
-    let due = due(&gateway.replica().state, shortage);
-    purge(gateway, &due).await
-}
-
-pub(crate) async fn purge(gateway: &Gateway, deletions: &[Deletion]) -> Verdict {
-    for some in deletions.chunks(PURGED_MAX) {
+    let shortage = gateway.cleaner.shortage();
+    let due = due(&gateway.replica().state, shortage.as_ref(), gateway.log.has_archive());
+    for some in due.chunks(PURGED_MAX) {
         let at = gateway.submit(Command::PurgeTopics(some.to_vec())).await?.at;
         slog::info!(gateway.logger, "purged deleted topics"; "count" => some.len(), "offset" => at);
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_client::Offset;
+use loglog_gateway::cleaner::Setback;
 use loglog_gateway::{StoreError, contained};
 use loglog_platform::machine;
 use parking_lot::Mutex;
@@ -143,6 +144,21 @@ impl Gateway {
             }
             let _ = self.save(Durability::Immediate).await;
         }
+    }
+
+    /// Saves, and moves the store into a new file. If that fails, the gateway serves on.
+    pub(crate) async fn erase_removed_rows(self: &Arc<Self>) -> Result<(), Setback> {
+        let needs_batches = |_: &Self, replica: &Replica| {
+            let mut sequences = replica.state.sequences.iter();
+            !replica.has_switched() || sequences.any(|(_, it)| it.inherited_end().is_some())
+        };
+        let erase = |store: &Store, needs_batches| {
+            if needs_batches {
+                return Ok(Err(Setback::passing("the store's batches are not in the log yet")));
+            }
+            Ok(store.erase_removed_rows().map_err(Setback::lasting))
+        };
+        self.save_and_look(Durability::None, needs_batches, erase).await?
     }
 
     /// It has all that was applied before this call.

@@ -26,12 +26,10 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::console;
-use crate::duties::purging;
 use crate::error::{Refusal, Verdict};
 use crate::gateway::Gateway;
 use crate::service::Service;
 use crate::service::health;
-use crate::state::topics::Deleted;
 use crate::store::replica::is_shared;
 use crate::v1;
 
@@ -140,17 +138,6 @@ async fn route(service: &Service, head: &Parts, client: &Client<'_>) -> Result<C
             permit(Some(Right::Manage))?;
             let (gateway, copies) = (ready().await?, path == "/clean");
             let has_switched = gateway.replica().has_switched();
-            if copies {
-                let deleted = gateway
-                    .replica()
-                    .state
-                    .topics
-                    .deleted()
-                    .values()
-                    .map(Deleted::deletion)
-                    .collect::<Vec<_>>();
-                purging::purge(&gateway, &deleted).await?;
-            }
             let offset = match (has_switched, copies) {
                 (true, _) => gateway
                     .cleaner

@@ -10,9 +10,12 @@ pub(crate) mod v1;
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use loglog_gateway::rows::Schema;
+use loglog_gateway::shell::folder::Folder;
 use loglog_gateway::{Damage, StoreError};
+use parking_lot::Mutex;
 use redb::{Database, Durability, ReadTransaction, ReadableDatabase as _};
 
 use self::v1::tables::{self, RowChanges};
@@ -28,16 +31,23 @@ const VERSION_NEWEST: u64 = crate::state::command::VERSION_NEWEST as u64;
 const VERSION_ROW: Schema<(), u64> = Schema::new("version");
 const STATE: Schema<Vec<u8>, Vec<u8>> = Schema::new("state");
 
+/// A copy of the store writes so many bytes of rows in one transaction, and has them in memory.
+const COPY_BYTES: usize = 4 << 20;
+
 pub(crate) type StoreResult<T> = Result<T, StoreError>;
 
 pub(crate) struct Store {
-    database: Database,
+    database: Mutex<Arc<Database>>,
+    /// The folder whose store this is. A draft has none.
+    folder: Option<Arc<Folder>>,
 }
 
 /// The store as it was at one moment.
 pub(crate) struct View {
     transaction: ReadTransaction,
     batches: tables::Batches,
+    /// Keeps the file open if the store moves into another one.
+    _database: Arc<Database>,
 }
 
 /// What is written in one transaction.
@@ -54,7 +64,7 @@ impl Store {
         let transaction = database.begin_write()?;
         VERSION_ROW.write(&transaction)?.insert(&(), &VERSION_FIRST)?;
         transaction.commit()?;
-        let store = Self { database };
+        let store = Self::of(database);
         store.write(&Changes::default(), Durability::None).map(|()| store)
     }
 
@@ -69,21 +79,57 @@ impl Store {
         for name in tables::NAMES.into_iter().chain([STATE.name]) {
             Schema::<(), ()>::new(name).read(&transaction)?;
         }
-        Ok(Self { database })
+        Ok(Self::of(database))
+    }
+
+    fn of(database: Database) -> Self {
+        Self { database: Mutex::new(Arc::new(database)), folder: None }
+    }
+
+    pub(crate) fn in_folder(self, folder: Arc<Folder>) -> Self {
+        Self { folder: Some(folder), ..self }
+    }
+
+    fn database(&self) -> Arc<Database> {
+        Arc::clone(&self.database.lock())
+    }
+
+    /// Moves the state into a new file, so that no free page keeps a removed row. It leaves out the
+    /// batches of version 1, so none may be inherited. No save may run meanwhile.
+    pub(crate) fn erase_removed_rows(&self) -> StoreResult<()> {
+        let folder = self.folder.as_ref().expect("a gateway runs on its folder's store");
+        let draft = folder.draft();
+        let (new, mut changes, mut bytes) = (Self::create(draft.path())?, Changes::default(), 0);
+        self.view()?.each_state_row(|key, value| {
+            changes.state.push((key.to_vec(), Some(value.to_vec())));
+            bytes += key.len() + value.len();
+            if bytes >= COPY_BYTES {
+                new.write(&std::mem::take(&mut changes), Durability::None)?;
+                bytes = 0;
+            }
+            Ok(())
+        })?;
+        new.write(&changes, Durability::Immediate)?;
+        folder.adopt(&draft, || {
+            // Closing the old file syncs it, so that happens outside the lock.
+            let _old = std::mem::replace(&mut *self.database.lock(), new.database());
+        })?;
+        folder.remove_old_stores(&[])
     }
 
     #[cfg(test)]
     pub(crate) fn block_writes(&self) -> redb::WriteTransaction {
-        self.database.begin_write().unwrap()
+        self.database().begin_write().unwrap()
     }
 
     pub(crate) fn view(&self) -> StoreResult<View> {
-        let transaction = self.database.begin_read()?;
-        Ok(View { batches: tables::batches(&transaction)?, transaction })
+        let database = self.database();
+        let transaction = database.begin_read()?;
+        Ok(View { batches: tables::batches(&transaction)?, transaction, _database: database })
     }
 
     pub(crate) fn write(&self, changes: &Changes, durability: Durability) -> StoreResult<()> {
-        let mut transaction = self.database.begin_write()?;
+        let mut transaction = self.database().begin_write()?;
         // Otherwise a start after a crash reads the whole file.
         transaction.set_quick_repair(matches!(durability, Durability::Immediate));
         transaction.set_durability(durability)?;

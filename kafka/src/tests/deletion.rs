@@ -1,8 +1,8 @@
 //! Deleted topics: what stays of them, how they come back, and when they go for good.
 
-use loglog_gateway::cleaner::Sizes;
+use loglog_gateway::cleaner::{Shortage, Sizes};
 
-use crate::duties::purging::{self, Shortage};
+use crate::duties::purging;
 use crate::error::Code::*;
 use crate::state::Data;
 use crate::state::command::{Command, Deletion, Summary, TimeMark};
@@ -27,6 +27,16 @@ impl Machine {
             .apply(self.at, produce(topic, 0, batch, false), data, &mut self.effects)
             .unwrap();
         self.state.absorb(&mut self.effects);
+    }
+}
+
+fn shortage(reach: u64, can_copy: bool) -> Shortage {
+    Shortage {
+        start: 0,
+        reach: reach..u64::MAX,
+        can_copy,
+        deleted_bytes: 0,
+        sizes: Sizes::new(64, 0),
     }
 }
 
@@ -158,14 +168,30 @@ fn a_deleted_topic_is_due_after_a_day_or_if_it_is_large_and_space_is_short() {
     let mut machine = Machine::new();
     machine.all([create("large", 1, "")]);
     machine.fill("t", 10);
-    machine.fill("large", 1000);
+    machine.fill("large", 5000);
     let (small, large) = (machine.delete("t"), machine.delete("large"));
-    let shortage = Shortage { start: 0, has_archive: true, sizes: Sizes::new(64, 0) };
-    assert_eq!(purging::due(&machine.state, Some(shortage)), [large]);
+    assert_eq!(purging::due(&machine.state, Some(&shortage(u64::MAX, true)), true), [large]);
     let mut due_after = |hours| {
         let time = TimeMark { offset: machine.at, unix_ms: HOUR_MS + hours * HOUR_MS };
         machine.all([alive(1, None), alive(1, Some(TimeMark { offset: time.offset + 1, ..time }))]);
-        purging::due(&machine.state, None)
+        purging::due(&machine.state, None, true)
     };
     assert_eq!([0, 23, 25].map(&mut due_after), [vec![], vec![], vec![small, large]]);
+}
+
+#[test]
+fn a_shortage_purges_only_topics_whose_bytes_a_trim_can_reach() {
+    let mut machine = Machine::new();
+    machine.all([create("first", 1, ""), create("large", 1, "")]);
+    let before = machine.at;
+    machine.fill("first", 5000);
+    let between = machine.at + 1;
+    machine.fill("t", 5000);
+    machine.fill("large", 50_000);
+    let (first, large) = (machine.delete("first"), machine.delete("large"));
+    let due = |shortage| purging::due(&machine.state, Some(&shortage), false);
+    assert_eq!(due(shortage(before, true)), []);
+    assert_eq!(due(shortage(between, true)), [first]);
+    assert_eq!(due(shortage(u64::MAX, true)), [large]);
+    assert_eq!(due(shortage(u64::MAX, false)), [first], "the live topic cannot be copied");
 }

@@ -1,4 +1,4 @@
-//! `loglog topics clean` and `loglog streams clean`: erases deleted data from the nodes now.
+//! `loglog topics clean` and `loglog streams clean`: erases deleted data from nodes and gateways now.
 //!
 //! Both do the same, since a trim needs the holds of both kinds of gateway out of its way.
 
@@ -16,7 +16,8 @@ use loglog_proto::versions::CLAIMS;
 use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Asking, Gateway};
+use super::erasure::Erasure;
+use super::{Asking, Consent, Gateway, Query, deleted_table, number, rows};
 
 /// A copy of a terabyte takes hours.
 const COPY_WAIT: Duration = Duration::from_secs(7 * 24 * 3600);
@@ -26,12 +27,16 @@ const REPEAT_TIME: Duration = Duration::from_secs(30);
 /// would look like proof of that gateway's switch.
 const PADDING: (&str, u8) = ("padding", 1);
 const PADDING_BYTES_MAX: u64 = 1 << 20;
+/// An HTTP gateway lists no more deleted streams.
+const STREAMS_LISTED_MAX: usize = 1000;
 
 #[derive(clap::Args)]
 pub(super) struct Args {
     /// Also remove all entries of other programs so far, and the history of services
     #[arg(long)]
     accept_loss: bool,
+    #[command(flatten)]
+    consent: Consent,
 }
 
 /// The `first` gateway is of the kind `own`.
@@ -41,26 +46,79 @@ pub(super) async fn run(args: Args, first: &Gateway, own: PartKind, at: &Endpoin
     let [(_, name), (other, other_name)] =
         if own == PartKind::Kafka { kinds } else { [kinds[1], kinds[0]] };
     let holds = check(&log, name, args.accept_loss).await?;
-    let other = match holds.get(other_name) {
+    let mut second = None;
+    if holds.get(other_name).is_some() {
         // If none runs, its hold may still be out of the way.
-        Some(_) => Asking { gateway: None, json: false }.find(other, at).await.ok(),
-        None => None,
-    };
+        second = Some(Asking { gateway: None, json: false }.find(other, at).await.ok());
+    }
+    let mut gateways = vec![(own, first)];
+    gateways.extend(second.iter().flatten().map(|it| (other, it)));
 
+    // The purge comes first, or a checkpoint behind the padding could have deleted records.
+    purge(&gateways, &args.consent).await?;
+    let erasure = Erasure::prepare(&log).await?;
+    let holds = log.holds().await.map_err(|it| stop(&it))?;
     let end = close_segments(&log, holds.end, holds.segment_bytes_max).await?;
     let may_trim_at = Instant::now() + REPEAT_TIME;
-    tell!(
-        "loglog: purging deleted topics and streams, and copying all live data before offset {end} to the end of the log"
-    );
-    let gateways = [first].into_iter().chain(&other);
-    try_join_all(gateways.map(|it| it.at.ask("POST", "/clean", COPY_WAIT))).await?;
+    tell!("loglog: copying all live data before offset {end} to the end of the log");
+    try_join_all(gateways.iter().map(|(_, it)| it.at.ask("POST", "/clean", COPY_WAIT))).await?;
     sleep_until(may_trim_at).await;
     if args.accept_loss {
         log.trim(end).await.map_err(|it| stop(&it))?;
     }
     let start = trim(&log, name, holds.end, end).await?;
-    let told = format!("the nodes have erased what was deleted before offset {}", holds.end);
-    after_change(first.print(&json!({ "erased_before": holds.end, "start": start }), |_| told))
+
+    let mut left = erasure.finish().await?;
+    if matches!(second, Some(None)) {
+        left.kept_by.push(format!("the log, if it can still be brought back: no {other} answers"));
+    }
+    let before = holds.end;
+    let answer = json!({ "erased_before": before, "start": start, "kept_by": left.kept_by });
+    let mut told = if left.kept_by.is_empty() {
+        format!(
+            "the nodes and running gateways have erased what was deleted before offset {before}"
+        )
+    } else {
+        let each = left.kept_by.join("\n  ");
+        format!("what was deleted before offset {before} is erased, but it stays in:\n  {each}")
+    };
+    told += "\nA stopped gateway keeps it until it starts again. Backups keep it for good.";
+    after_change(first.print(&answer, |_| told))?;
+    if left.has_running_gateway {
+        return Err(Stop::failed("a running gateway has not erased its files"));
+    }
+    Ok(())
+}
+
+/// Lists what can still be brought back, and purges that if the user agrees.
+async fn purge(gateways: &[(PartKind, &Gateway)], consent: &Consent) -> Outcome {
+    let (mut lists, mut purges) = (String::new(), Vec::new());
+    for (kind, gateway) in gateways {
+        let (path, noun, id, deleted) = match kind {
+            PartKind::Kafka => ("/topics/purge", "topic", "offset", "offset"),
+            _ => ("/streams/purge", "stream", "id", "deleted_unix_ms"),
+        };
+        let listed = match gateway.post(path, &Query::default().dry_run()).await {
+            Err(Stop::Failure(exit, why)) => {
+                let cure = "If that gateway is older than 0.4.0, update it";
+                return Err(Stop::new(exit, format!("nothing was erased: {why}. {cure}")));
+            }
+            listed => listed?,
+        };
+        let Some(until) = rows(&listed).map(|it| number(&it[deleted])).max() else { continue };
+        lists = format!("{lists}\n{}", deleted_table(&listed, noun, id).trim_end());
+        if *kind == PartKind::Streams && rows(&listed).count() >= STREAMS_LISTED_MAX {
+            lists += "\nand all streams that were deleted before these";
+        }
+        purges.push((gateway, path, Query::default().with("until", [until])));
+    }
+    if !purges.is_empty() {
+        consent.obtain(format_args!("this purges for good what could be brought back:{lists}"))?;
+    }
+    for (gateway, path, query) in purges {
+        gateway.post(path, &query).await?;
+    }
+    Ok(())
 }
 
 /// Fails before anything is written, if the rest would fail. Returns the holds before the check.

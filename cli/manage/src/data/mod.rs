@@ -3,6 +3,7 @@
 
 mod clean;
 mod cuts;
+mod erasure;
 pub mod groups;
 pub mod streams;
 pub mod topics;

@@ -49,7 +49,7 @@ enum What {
         #[arg(long, value_name = "TEXT", conflicts_with = "name")]
         prefix: Option<String>,
     },
-    /// Erase deleted records, topics and streams from the nodes now and for good, but no entry of another program
+    /// Erase deleted records, topics and streams from nodes and gateways for good, but no entry of another program. It lists what could be brought back, and asks first
     Clean(super::clean::Args),
 }
 

@@ -66,9 +66,11 @@ enum What {
         /// Give it this name
         #[arg(long = "as", value_name = "NAME", requires = "name")]
         new_name: Option<String>,
-        /// Delete the topic that has its name now, such as one that a producer has created anew
+        /// Delete the topic that has its name now, such as one that a producer has created anew. It asks first if that is for good
         #[arg(long, requires = "name")]
         replace: bool,
+        #[command(flatten)]
+        consent: Consent,
     },
     /// Show where all partitions stood at one moment, at which no transaction was open
     Cut {
@@ -79,7 +81,7 @@ enum What {
         #[arg(long, value_name = "OFFSET|TIME", value_parser = cuts::moment)]
         at: Option<String>,
     },
-    /// Erase deleted records, topics and streams from the nodes now and for good, but no entry of another program
+    /// Erase deleted records, topics and streams from nodes and gateways for good, but no entry of another program. It lists what could be brought back, and asks first
     Clean(super::clean::Args),
 }
 
@@ -149,7 +151,10 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
             let deleted = gateway.get("/topics/deleted", &Query::default()).await?;
             gateway.print(&deleted, |it| deleted_table(it, "topic", "offset"))
         }
-        What::Undelete { name: Some(name), offset, new_name, replace } => {
+        What::Undelete { name: Some(name), offset, new_name, replace, consent } => {
+            if replace {
+                allow_replacing(&gateway, new_name.as_ref().unwrap_or(&name), &consent).await?;
+            }
             let query = Query::named(&name).with("offset", offset).with("as", new_name);
             let query = query.with("replace", [replace]);
             after_change(gateway.print(&gateway.post("/topics/undelete", &query).await?, describe))
@@ -161,6 +166,21 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
             gateway.print(&cut, cuts::describe)
         }
     }
+}
+
+/// Says what `undelete --replace` deletes, and asks if those records cannot be brought back.
+async fn allow_replacing(gateway: &Gateway, name: &str, consent: &Consent) -> Outcome {
+    let present = gateway.post("/topics/delete", &Query::named(name).dry_run()).await;
+    match if_found(present, true)?.filter(|it| number(&it["offsets"]) > 0) {
+        Some(topic) if topic["is_kept"] == true => {
+            tell!("loglog: this deletes {}, which can be brought back in turn", content(&topic));
+        }
+        Some(topic) => {
+            consent.obtain(format_args!("this deletes {}, for good", content(&topic)))?
+        }
+        None => {}
+    }
+    Ok(())
 }
 
 async fn delete(gateway: &Gateway, name: &str, purges: bool, consent: &Consent) -> Outcome {
@@ -181,8 +201,13 @@ async fn delete(gateway: &Gateway, name: &str, purges: bool, consent: &Consent) 
     if purges {
         answer["purged"] = gateway.post("/topics/purge", &query).await?;
         answer["is_kept"] = false.into();
+    } else if answer["is_kept"] == true {
+        tell!(
+            "loglog: for a day, `loglog topics undelete {name}` brings it back, unless producers \
+             need its space before"
+        );
     } else if is_kept {
-        tell!("loglog: for up to a day, `loglog topics undelete {name}` brings it back");
+        tell!("loglog: the disks have filled up meanwhile, so it goes for good");
     }
     after_change(gateway.print(&answer, |_| told))
 }

@@ -29,7 +29,7 @@ pub(crate) enum Command {
     /// Write a checkpoint now, and print the offset up to which the log can be trimmed
     Checkpoint(Args),
     /// Copy all live records to the end of the log, and print the offset up to which it can be
-    /// trimmed. Use it to erase deleted records, or before a large trim of a shared log
+    /// trimmed. Use it before a large trim of a shared log. To erase, use `loglog topics clean`
     Clean(Args),
 }
 
