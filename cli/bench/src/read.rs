@@ -82,14 +82,19 @@ struct Rounds {
 }
 
 pub(crate) async fn run(args: &Args, at: &Endpoints) -> Outcome {
-    let report =
-        args.place.measure(at, async |target: &mut Target| measure(args, target).await).await?;
+    let report = args
+        .place
+        .measure_reading(at, async |target: &mut Target| measure(args, target).await)
+        .await?;
     args.form.print(&report)
 }
 
 async fn measure(args: &Args, target: &Target) -> Outcome<Report> {
     let client = target.client().await?;
-    if let Some(length) = args.fill {
+    if let Some(length) = args.fill
+        && client.ends().await.map_err(|error| stop(&error))?.length().get() < length
+    {
+        args.place.check_may_append(target).await?;
         let source = Source::new(args.payload.clone(), None, 1)
             .map_err(|why| Stop::new(Exit::Usage, why))?;
         // For the log, and for a file of the same size.

@@ -78,6 +78,7 @@ pub(crate) async fn run(args: &Args, at: &Endpoints) -> Outcome {
         set: args.set.clone(),
         busy_poll: Duration::ZERO,
         admin: Vec::new(),
+        even_with_data: false,
     };
     let mut reports = Vec::new();
     for size in &args.sizes {

@@ -9,7 +9,7 @@ use loglog_cli_common::admin;
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::signals;
-use loglog_client::Client;
+use loglog_client::{Client, Offset};
 
 use crate::nodes::{OwnNodes, Plan};
 use crate::probe::Probe;
@@ -42,6 +42,11 @@ pub(crate) struct Where {
     /// Not needed with --nodes
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',', conflicts_with = "nodes")]
     pub(crate) admin: Vec<String>,
+
+    /// Append also to a log that has data. Its readers get the bench's entries, and its retention
+    /// may trim real ones for them
+    #[arg(long, conflicts_with = "nodes")]
+    pub(crate) even_with_data: bool,
 }
 
 #[derive(Debug)]
@@ -55,9 +60,42 @@ pub(crate) struct Target {
 }
 
 impl Where {
+    /// As [`Self::measure_reading`], for `work` that appends.
+    pub(crate) async fn measure<T>(
+        &self,
+        at: &Endpoints,
+        work: impl AsyncFnOnce(&mut Target) -> Outcome<T>,
+    ) -> Outcome<T> {
+        let checked = async |target: &mut Target| {
+            self.check_may_append(target).await?;
+            work(target).await
+        };
+        self.measure_reading(at, checked).await
+    }
+
+    /// Refuses a log that has data, or has had some, since no entry can be taken out again.
+    pub(crate) async fn check_may_append(&self, target: &Target) -> Outcome {
+        if self.nodes.is_some() || self.even_with_data {
+            return Ok(());
+        }
+        let log = target.client().await?.with_service_entries();
+        let is_trimmed = log.ends().await.map_err(|error| stop(&error))?.start > Offset::ZERO;
+        let why = match log.entries(..).next().await {
+            None if !is_trimmed => return Ok(()),
+            Some(Err(error)) if error.is_retryable() => return Err(stop(&error)),
+            Some(Err(error)) => format!("it cannot be read, and may have data ({error})"),
+            Some(Ok(_)) | None => "it has entries, gateways or services".to_owned(),
+        };
+        Err(Stop::failed(format!(
+            "nothing was appended to the log at --endpoints, since {why}. Measure a new node with \
+             --nodes 1 --data DIR. If the bench's entries may stay in this log, and reach its \
+             readers, add --even-with-data"
+        )))
+    }
+
     /// Opens the target, lets `work` measure it, and closes it in any case, also after an
     /// interrupt.
-    pub(crate) async fn measure<T>(
+    pub(crate) async fn measure_reading<T>(
         &self,
         at: &Endpoints,
         work: impl AsyncFnOnce(&mut Target) -> Outcome<T>,

@@ -16,6 +16,7 @@ mod admin_description;
 mod admin_metrics;
 mod archives;
 mod bad_input;
+mod bench;
 mod cluster;
 mod conformance;
 mod embedded;

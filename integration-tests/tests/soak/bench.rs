@@ -200,7 +200,7 @@ fn a_node_that_runs_already_is_measured_and_both_forms_have_the_same_fields() {
     let run = |form: &str| {
         let mut command =
             command(&["append", "--endpoints", node.address(), "--admin", node.admin()]);
-        let output = command.args(BRIEF).arg(form).output().unwrap();
+        let output = command.args(BRIEF).args([form, "--even-with-data"]).output().unwrap();
         assert_eq!(output.status.code(), Some(0), "{}", said(&output.stderr));
         said(&output.stdout)
     };
