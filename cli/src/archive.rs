@@ -188,6 +188,8 @@ async fn archive(args: Args, at: &Endpoints) -> Outcome {
             }
         }
     };
+    // Without a leader, a round archives what one node has, which may not be all.
+    let acknowledged = if args.every.is_none() { Some(log.end().await) } else { None };
     let end = tokio::select! {
         end = rounds => end?,
         never = reporter.run(&log), if args.every.is_some() => match never {},
@@ -198,6 +200,11 @@ async fn archive(args: Args, at: &Endpoints) -> Outcome {
     bar.finish_and_clear();
     let mut output = Output::new();
     after_change(output.line(end).and_then(|()| output.flush()))?;
+    if !has_hole.get() && acknowledged.is_some_and(|it| !it.is_ok_and(|goal| goal <= end)) {
+        let message = "no leader has answered in time, so the archive may lack acknowledged \
+            entries: run the command again once the cluster has a leader";
+        return Err(Stop::new(Exit::Unavailable, message));
+    }
     match has_hole.get() && args.every.is_none() {
         true => Err(Stop::new(
             Exit::NotFound,

@@ -1,14 +1,20 @@
 //! `loglog end`: where the log ends.
 
 use loglog_cli_common::connect::{Endpoints, stop};
-use loglog_cli_common::exit::Outcome;
+use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
 use serde_json::json;
 
 #[derive(clap::Args)]
 pub struct Args {
-    /// Ask the leader and a majority, so that the answer covers everything acknowledged before
+    /// Print what one node knows, also if there is no leader. Acknowledged entries may lie behind
+    /// that end
     #[arg(long)]
+    stale: bool,
+
+    /// Ask the leader and a majority, so that the answer covers everything acknowledged before (the
+    /// default)
+    #[arg(long, conflicts_with = "stale")]
     linearizable: bool,
 
     /// Print start and end as JSON
@@ -18,8 +24,14 @@ pub struct Args {
 
 pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     let client = at.connect().await?;
-    let ends = if args.linearizable { client.ends().await } else { client.known_ends().await };
-    let log = ends.map_err(|error| stop(&error))?;
+    let ends = if args.stale { client.known_ends().await } else { client.ends().await };
+    let log = ends.map_err(|error| match stop(&error) {
+        Stop::Failure(Exit::Unavailable, why) if !args.stale => Stop::new(
+            Exit::Unavailable,
+            format!("{why}. `loglog end --stale` prints what one node knows"),
+        ),
+        other => other,
+    })?;
     let mut output = Output::new();
     if args.json {
         output.json(&json!({ "start": log.start.get(), "end": log.end.get() }))?;

@@ -98,6 +98,12 @@ pub async fn run(what: Members, at: &Endpoints) -> Outcome {
     match what {
         Members::List(args) => {
             let managed = client.members().await.map_err(|error| stop(&error))?;
+            // Only the leader knows who is active.
+            if managed.members.iter().all(|member| member.active.is_none()) {
+                loglog_cli_common::tell!(
+                    "loglog: no leader answers, so this is one node's list, which may be outdated"
+                );
+            }
             show(&managed, args.json)
         }
         Members::Promote(args) => change(&client, Change::Promote(args.node), &args.how).await,
