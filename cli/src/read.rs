@@ -18,7 +18,7 @@ use crate::checkpoint::Checkpoint;
 use boundary::{Surroundings, surroundings};
 use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
-use loglog_cli_common::output::{Form, Output, Shape, unread};
+use loglog_cli_common::output::{Form, Output, Shape, drained, unread};
 use loglog_cli_common::{signals, tell};
 pub(crate) use range::{From, Wanted};
 
@@ -262,13 +262,18 @@ async fn print(
     if is_due { save(output, checkpoint).await } else { Ok(()) }
 }
 
-/// Writes what was printed, and then saves that.
+/// Writes what was printed, and saves that once no pipe holds it any more.
 async fn save(output: &mut Output, checkpoint: &mut Option<Checkpoint>) -> Outcome {
     output.flush()?;
-    match checkpoint {
-        Some(checkpoint) => checkpoint.save().await,
-        None => Ok(()),
+    let Some(checkpoint) = checkpoint else { return Ok(()) };
+    tokio::select! {
+        drained = drained() => drained?,
+        () = signals::overdue() => {
+            let message = "stopped before the output was read: some entries come again";
+            return Err(Stop::new(Exit::Unavailable, message));
+        }
     }
+    checkpoint.save().await
 }
 
 /// Looks up when the first entry was appended, if that is needed.

@@ -30,8 +30,8 @@ pub(crate) struct Args {
     from: Option<From>,
 
     /// Continue from this cursor, and save the progress in the log. An entry counts as done once it
-    /// is printed, so a program behind a pipe misses entries if it crashes. Use --each to avoid
-    /// that
+    /// is printed, and a program behind a pipe has read it. With --each it counts once its work is
+    /// done
     #[arg(long, value_name = "NAME", conflicts_with_all = ["number", "last"])]
     cursor: Option<String>,
 

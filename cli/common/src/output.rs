@@ -2,11 +2,13 @@
 
 use std::io::{self, BufWriter, Write};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use loglog::logging::rfc3339;
 use loglog_client::service::untyped::commands_in;
 use loglog_client::{Entry, PackError};
+use rustix::fs::{FileType, fstat};
+use rustix::io::ioctl_fionread;
 use serde::Serialize;
 use tokio::io::Interest;
 use tokio::net::unix::pipe;
@@ -17,6 +19,9 @@ use crate::tell;
 
 /// Large enough to make writes cheap, and small enough for the cache.
 const BUFFER: usize = 128 << 10;
+
+/// How often a pipe is asked whether it is empty. The kernel has no event for that.
+const DRAIN_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How to print an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -159,6 +164,24 @@ pub async fn unread() {
         return;
     }
     std::future::pending().await
+}
+
+/// Waits until the program behind a pipe has read all that was written to standard output.
+///
+/// # Errors
+/// [`Stop::Unread`] if that program has left some of it.
+pub async fn drained() -> Outcome {
+    let output = rustix::stdio::stdout();
+    let is_pipe = fstat(output).is_ok_and(|it| FileType::from_raw_mode(it.st_mode).is_fifo());
+    let has_unread = || is_pipe && ioctl_fionread(output).is_ok_and(|bytes| bytes > 0);
+    let mut has_left = std::pin::pin!(unread());
+    while has_unread() {
+        tokio::select! {
+            () = tokio::time::sleep(DRAIN_INTERVAL) => {}
+            () = &mut has_left => return if has_unread() { Err(Stop::Unread) } else { Ok(()) },
+        }
+    }
+    Ok(())
 }
 
 #[derive(Serialize)]

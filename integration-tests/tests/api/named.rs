@@ -1,6 +1,7 @@
 //! Named writers and cursors: copiers that are killed, others' entries in between, restarts, trims.
 
-use std::process::Command;
+use std::io::Read as _;
+use std::process::{Command, Stdio};
 
 use loglog::{AppendAtError, Client, block_on};
 use loglog_integration_tests::until;
@@ -60,4 +61,19 @@ fn a_command_gets_its_whole_entry_though_loglog_is_killed() {
     let mut tail = Command::new(LOGLOG);
     let output = tail.args(["--endpoints", node.address()]).args(each).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), "300000");
+}
+
+#[test]
+fn a_cursor_stays_before_entries_that_the_program_behind_a_pipe_has_not_read() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).start();
+    crate::kit::loglog(node.address(), &["append"], b"one\ntwo\n");
+    let tail = ["tail", "--cursor", "mailer"];
+    let mut command = Command::new(LOGLOG);
+    command.args(["--endpoints", node.address()]).args(tail).stdout(Stdio::piped());
+    let mut broken = command.spawn().unwrap();
+    broken.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+    broken.wait().unwrap();
+    assert_eq!(crate::kit::loglog(node.address(), &tail, b""), "one\ntwo\n");
+    assert_eq!(crate::kit::loglog(node.address(), &tail, b""), "");
 }
