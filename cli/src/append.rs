@@ -9,6 +9,7 @@
 //! if they cannot be written: to a full disk, for instance.
 
 mod import;
+mod imported;
 pub(crate) mod receipt;
 
 use std::path::PathBuf;
@@ -67,6 +68,11 @@ pub(crate) struct Args {
     #[arg(long, requires = "writer")]
     finished: bool,
 
+    /// With --writer: also skip lines that cannot be compared, since the log has trimmed them or
+    /// may not be read. If they are not those of this input, they are lost
+    #[arg(long, requires = "writer")]
+    same_input: bool,
+
     /// How long to keep trying while nothing is acknowledged. Large entries get more time
     #[arg(long, value_name = "TIME", default_value = "30 s", value_parser = parse_duration)]
     timeout: Duration,
@@ -106,7 +112,7 @@ pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
             Some(_) => Unended::MayGrow,
             None => Unended::MayBeCut,
         };
-        import::run(&client, name, chunks, unended, args.timeout, &mut acknowledged).await
+        import::run(&client, name, chunks, unended, &args, &mut acknowledged).await
     };
     let outcome = tokio::select! {
         outcome = appending => outcome,

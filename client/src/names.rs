@@ -343,33 +343,6 @@ impl NamedWriter {
         Ok(places)
     }
 
-    /// Whether the entry at [`NamedWriter::last`] may have this payload. The leader knows that of
-    /// the last 256 MiB of the log (S27). `None` if `last` was outdated: ask again. For the command
-    /// line.
-    ///
-    /// # Errors
-    /// As [`NamedWriter::append_at`].
-    #[doc(hidden)]
-    pub async fn may_end_with(&mut self, payload: &[u8]) -> Result<Option<bool>, AppendAtError> {
-        let mut probe = self.request(self.last, self.last.unwrap_or(0) + 1, Bytes::new());
-        // No log ends there, so nothing is written. The leader checks the CRC before that (S28).
-        (probe.previous_crc, probe.expect_end) =
-            (Some(crc32c(payload)), Some(Offset::new(u64::MAX)));
-        match self.ask(probe).await {
-            Err(Error::Refused(it)) if it.code == Code::SequenceTaken => Ok(Some(false)),
-            Err(Error::Refused(it)) if it.code == Code::Conflict => Ok(Some(true)),
-            Err(Error::Refused(it))
-                if [Code::OutOfOrder, Code::UnknownWriter, Code::Forbidden].contains(&it.code) =>
-            {
-                let reopened = self.client.writer(&self.name).await?;
-                self.check_not_behind(reopened.last)?;
-                *self = reopened;
-                Ok(None)
-            }
-            answer => Err(answer?.unexpected().into()),
-        }
-    }
-
     /// Checks that the log's `last` position is no older than the one that this writer knows.
     fn check_not_behind(&self, last: Option<u64>) -> Result<(), AppendAtError> {
         match self.last {

@@ -593,10 +593,11 @@ impl AccessFile {
         self.clients.get(client).is_some_and(|client| client.tokens.contains(hash))
     }
 
-    /// Whether the writer or cursor `name` belongs to `client`.
+    /// Whether the writer or cursor `name` belongs to `client`. A writer's receipts go with it.
     pub fn owns(&self, client: &str, name: &str) -> bool {
-        let covers = |own: &String| fits(own, name);
-        name == client || self.clients.get(client).is_some_and(|it| it.names.iter().any(covers))
+        let listed = self.clients.get(client).map_or(&[][..], |it| &it.names);
+        let is_own = |name: &str| name == client || listed.iter().any(|own| fits(own, name));
+        is_own(name) || name.rsplit_once(RECEIPT_INFIX).is_some_and(|(writer, _)| is_own(writer))
     }
 }
 
@@ -706,6 +707,8 @@ mod tests {
         let names = ["mailer", "news", "jobs/1", "mailer/1", "newsletter", "jobs"];
         let owned = names.map(|name| rights.owns("mailer", name));
         assert_eq!(owned, [true, true, true, false, false, false]);
+        let receipts = ["mailer/imported/1", "news/imported/1", "other/imported/1"];
+        assert_eq!(receipts.map(|name| rights.owns("mailer", name)), [true, true, false]);
     }
 
     #[test]

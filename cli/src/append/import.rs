@@ -1,5 +1,6 @@
 //! `loglog append --writer`: each line's number is its position under the writer's name. So a
-//! repeated import continues behind the lines that the log has, if their receipt fits its input.
+//! repeated import continues behind the lines that the log has. It compares each of them with its
+//! input, by a receipt or else by reading it.
 
 use std::time::{Duration, Instant};
 
@@ -8,13 +9,14 @@ use loglog_cli_common::connect::{stop, stop_change};
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::table::{counted, grouped, quoted};
 use loglog_cli_common::tell;
-use loglog_client::{AppendAtError, Client, NamedWriter};
+use loglog_client::{AppendAtError, Client, Error, NamedWriter};
 use loglog_ingress::rights::RECEIPT_INFIX;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
-use super::Acknowledged;
+use super::imported::Imported;
 use super::receipt::{Receipts, SAVE_INTERVAL};
+use super::{Acknowledged, Args};
 use crate::input::Chunk;
 
 /// A node that refuses at once is not asked more often.
@@ -31,10 +33,25 @@ pub(super) enum Unended {
     MayBeCut,
 }
 
+/// What has become of the next lines of the input.
+enum Step {
+    /// So many are in the log.
+    Done(usize),
+    /// The log has its lines from another input.
+    Differs,
+    /// The log has a line with the next number, and this is why it cannot be compared.
+    Unknown(String),
+}
+
 struct Import<'a> {
     name: &'a str,
     writer: NamedWriter,
     receipts: Receipts,
+    imported: Imported,
+    /// Whether the user vouches for the lines that cannot be read.
+    is_same_input: bool,
+    /// The lines up to this number cannot be read, and are skipped on the user's word.
+    vouched_to: u64,
     /// The lines so far that are in the log.
     lines: u64,
     /// Those of them that were there already, and of which the user was not told yet.
@@ -47,13 +64,24 @@ pub(super) async fn run(
     name: &str,
     chunks: mpsc::Receiver<Result<Chunk, String>>,
     unended: Unended,
-    timeout: Duration,
+    args: &Args,
     acknowledged: &mut Acknowledged,
 ) -> Outcome {
     let writer = client.writer(name).await.map_err(|error| stop(&error))?;
     let receipts = Receipts::open(client, name, &writer).await.map_err(|error| stop(&error))?;
-    let mut import = Import { name, writer, receipts, lines: 0, skipped: 0, acknowledged };
-    let ended = import.take_all(chunks, unended, timeout).await?;
+    let imported = Imported::new(client.clone(), writer.id());
+    let mut import = Import {
+        name,
+        writer,
+        receipts,
+        imported,
+        is_same_input: args.same_input,
+        vouched_to: 0,
+        lines: 0,
+        skipped: 0,
+        acknowledged,
+    };
+    let ended = import.take_all(chunks, unended, args.timeout).await?;
     import.save_receipt().await;
     ended?;
     match import.writer.last().filter(|last| *last > import.lines) {
@@ -128,8 +156,9 @@ impl Import<'_> {
         let mut moved_at = Instant::now();
         while !rest.is_empty() {
             match self.step(rest).await {
-                Ok(Some(count)) => (rest, moved_at) = (&rest[count..], Instant::now()),
-                Ok(None) => return Err(self.other_input("other lines up to this number")),
+                Ok(Step::Done(count)) => (rest, moved_at) = (&rest[count..], Instant::now()),
+                Ok(Step::Differs) => return Err(self.other_input("other lines up to this number")),
+                Ok(Step::Unknown(why)) => return Err(self.unknown_input(&why)),
                 Err(AppendAtError::Failed(error))
                     if error.is_retryable() && moved_at.elapsed() < timeout =>
                 {
@@ -146,14 +175,14 @@ impl Import<'_> {
 
     /// The import goes on without a receipt, as it does for a client that may not save one.
     async fn save_receipt(&mut self) {
-        // Skipped lines behind the last receipt count only once the last of them was compared.
+        // Lines that the user vouches for get no receipt while the input may still be too short.
         if self.skipped > 0 || !self.receipts.is_behind() {
             return;
         }
         if let Some(error) = self.receipts.save().await.err().filter(|it| !it.is_retryable()) {
             let say = || {
                 tell!(
-                    "loglog: a later run cannot check all of these lines, since the log does not \
+                    "loglog: a later run must read these lines from the log, since that does not \
                      keep their digest below the name {}: {error}",
                     quoted(&format!("{}{RECEIPT_INFIX}", self.name))
                 );
@@ -162,44 +191,61 @@ impl Import<'_> {
         }
     }
 
-    /// Skips or appends some of the first `payloads`, and returns how many. `None` if the log has
-    /// its lines from another input.
-    async fn step(&mut self, payloads: &[Bytes]) -> Result<Option<usize>, AppendAtError> {
-        let known = self.writer.last().unwrap_or(0) - self.lines;
-        if known == 0 {
-            let places = self.writer.append_run(payloads).await?;
-            for (place, payload) in places.iter().zip(payloads) {
-                self.acknowledged.take(place, payload.len());
-                self.receipts.take(payload);
-            }
-            self.acknowledged.flush();
-            self.lines += places.len() as u64;
-            return Ok(Some(places.len()));
+    /// Skips or appends some of the first `payloads`.
+    async fn step(&mut self, payloads: &[Bytes]) -> Result<Step, AppendAtError> {
+        if self.writer.last().unwrap_or(0) > self.lines {
+            return Ok(self.skip(&payloads[0]).await?);
         }
-        let count = payloads.len().min(usize::try_from(known).unwrap_or(usize::MAX));
-        let is_last = count as u64 == known;
-        let is_same = match is_last {
-            true => self.writer.may_end_with(&payloads[count - 1]).await?,
-            false => Some(true),
-        };
-        let Some(is_same) = is_same else {
-            sleep(RETRY_WAIT).await;
-            return Ok(Some(0));
-        };
-        for payload in &payloads[..count] {
-            (self.lines, self.skipped) = (self.lines + 1, self.skipped + 1);
-            if !self.receipts.take(payload) {
-                return Ok(None);
+        let places = self.writer.append_run(payloads).await?;
+        for (place, payload) in places.iter().zip(payloads) {
+            self.acknowledged.take(place, payload.len());
+            self.receipts.take(payload);
+            self.imported.skip_to(place.end);
+        }
+        self.acknowledged.flush();
+        self.lines += places.len() as u64;
+        Ok(Step::Done(places.len()))
+    }
+
+    /// Compares the next line, whose number the log has. If a receipt covers it, a difference
+    /// shows at the receipt's last line, which is before anything is appended.
+    async fn skip(&mut self, line: &Bytes) -> Result<Step, Error> {
+        let (number, last) = (self.lines + 1, self.writer.last().unwrap_or(0));
+        let mut is_same = true;
+        if number > self.receipts.covered().max(self.vouched_to) {
+            match self.imported.line(number).await {
+                Ok(Some(found)) => is_same = found == line,
+                Err(error) if error.is_retryable() => return Err(error),
+                _ if self.is_same_input => self.vouched_to = last,
+                Ok(None) => return Ok(Step::Unknown("the log has trimmed it".to_owned())),
+                Err(error) => return Ok(Step::Unknown(error.to_string())),
             }
         }
-        self.acknowledged.bar.inc(with_newlines(&payloads[..count]));
-        if is_last && is_same {
+        (self.lines, self.skipped) = (number, self.skipped + 1);
+        if !is_same || !self.receipts.take(line) {
+            return Ok(Step::Differs);
+        }
+        self.acknowledged.bar.inc(line.len() as u64 + 1);
+        if number == last {
             let lines = counted(std::mem::take(&mut self.skipped), "line", "lines");
             let name = quoted(self.name);
             let say = || tell!("loglog: skipped {lines} that the log has from writer {name}");
             self.acknowledged.bar.suspend(say);
         }
-        Ok(is_same.then_some(count))
+        Ok(Step::Done(1))
+    }
+
+    fn unknown_input(&self, why: &str) -> Stop {
+        Stop::failed(format!(
+            "stopped before line {} of the input. Writer {} has appended a line with that number, \
+             which has no digest and cannot be read: {why}. Run the command with the permission \
+             read, and with an archive in --endpoints if the line is trimmed. If you are sure that \
+             the first {} lines are those in the log, run it once with --same-input. For another \
+             input, choose a new name",
+            grouped(self.lines + 1),
+            quoted(self.name),
+            grouped(self.writer.last().unwrap_or(0))
+        ))
     }
 
     fn other_input(&self, found: &str) -> Stop {

@@ -13,9 +13,11 @@ use sha2::{Digest as _, Sha256};
 /// Each receipt costs two entries. After a kill, the lines of so long may be without one.
 pub(super) const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Whether `name` is a receipt of the writer that is called `writer`.
+/// Whether `name` is a receipt of the writer that is called `writer`. A copier's receipts have the
+/// form of an import's, or name a log that its entries came from.
 pub(crate) fn is_receipt_of(writer: &str, name: &str) -> bool {
     Receipt::parse(writer, name).is_some()
+        || name.starts_with(&format!("{writer}{RECEIPT_INFIX}from-"))
 }
 
 struct Receipt {
@@ -77,7 +79,12 @@ impl Receipts {
 
     /// Whether lines have been taken that no receipt covers, and one may be saved for them.
     pub(super) fn is_behind(&self) -> bool {
-        !self.is_refused && self.lines > self.valid().map(|it| it.lines).max().unwrap_or(0)
+        !self.is_refused && self.lines > self.covered()
+    }
+
+    /// How many of the first lines a receipt covers.
+    pub(super) fn covered(&self) -> u64 {
+        self.valid().map(|it| it.lines).max().unwrap_or(0)
     }
 
     pub(super) fn is_due(&self) -> bool {

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use loglog::{Client, block_on};
 
+use crate::kit::access::Certs;
 use crate::kit::{LOGLOG, daemon, loglog};
 
 fn command(address: &str, file: &Path) -> Command {
@@ -125,4 +126,63 @@ fn imports_that_are_killed_and_run_side_by_side_append_each_line_once() {
     let both = [(); 2].map(|()| command(node.address(), &file).arg("-q").spawn().unwrap());
     assert_eq!(both.map(|mut it| it.wait().unwrap().success()), [true; 2]);
     assert!(loglog(node.address(), &["read"], b"") == text);
+}
+
+/// Appends lines as an import does that is killed before it saves a receipt.
+fn append_without_receipt(address: &str, lines: &[&'static str]) {
+    block_on(async {
+        let log = Client::connect(address).await.unwrap();
+        let mut writer = log.writer("rows").await.unwrap();
+        for line in lines {
+            writer.append_at(writer.last().unwrap_or(0) + 1, *line).await.unwrap();
+        }
+    });
+}
+
+#[test]
+fn lines_behind_the_last_receipt_are_compared_with_the_log() {
+    let dir = tempfile::tempdir().unwrap();
+    let (node, file) = (daemon(&dir).start(), dir.path().join("rows"));
+    assert_eq!(import(node.address(), &file, "head\n").0, 0);
+    append_without_receipt(node.address(), &["monday"]);
+    loglog(node.address(), &["append", "-q"], "another's\n".repeat(20_000).as_bytes());
+    append_without_receipt(node.address(), &["END"]);
+    let (code, printed, said) = import(node.address(), &file, "head\ntuesday\nEND\nmore\n");
+    assert!((code, printed) == (1, 0) && said.contains("other lines"), "{said}");
+    let (code, printed, said) = import(node.address(), &file, "head\nmonday\nEND\nmore\n");
+    assert_eq!((code, printed), (0, 1), "{said}");
+}
+
+#[test]
+fn trimmed_lines_without_a_receipt_are_skipped_only_with_the_flag_same_input() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = daemon(&dir).set("segment.bytes_max=64 KiB").start();
+    let file = dir.path().join("rows");
+    append_without_receipt(node.address(), &["a", "b"]);
+    for _ in 0..2 {
+        loglog(node.address(), &["append"], &[b'x'; 70_000]);
+    }
+    loglog(node.address(), &["trim", "--before", "end"], b"");
+    let (code, printed, said) = import(node.address(), &file, "a\nb\nc\n");
+    assert!((code, printed) == (1, 0) && said.contains("--same-input"), "{said}");
+    assert!(command(node.address(), &file).arg("--same-input").status().unwrap().success());
+    let (code, printed, _) = import(node.address(), &file, "a\nb\nc\nd\n");
+    assert_eq!((code, printed), (0, 1));
+    assert!(loglog(node.address(), &["read"], b"").ends_with("c\nd\n"));
+}
+
+#[test]
+fn a_client_that_may_only_append_continues_its_import_and_is_refused_a_rotated_file() {
+    let certs = Certs::new();
+    let node = certs.daemon_with("[rows]\nmay = ['append']").start();
+    let (folder, file) = (certs.client("rows"), certs.path("input"));
+    let import = |text: &str| {
+        std::fs::write(&file, text).unwrap();
+        let output = command(node.address(), &file).arg("--tls").arg(&folder).output().unwrap();
+        (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap().lines().count())
+    };
+    assert_eq!(import("monday\nEND\n"), (0, 2));
+    assert_eq!(import("tuesday\nEND\n"), (1, 0));
+    assert_eq!(import("monday\nEND\n"), (0, 0));
+    assert_eq!(import("monday\nEND\nlate\n"), (0, 1));
 }
