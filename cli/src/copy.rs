@@ -263,6 +263,15 @@ fn stop_copy(error: CopyError) -> Stop {
              {last}, or from the end of the restore if that is lower. If that other log is still \
              in use, copy this one under another --name instead"
         )),
+        CopyError::Circle { end, .. } => Stop::failed(format!(
+            "{error}. Copy in one direction only. To turn a copy round, stop the opposite copier, \
+             and skip these entries with --from {end} (docs/operations/archives.md#copies)"
+        )),
+        CopyError::UnknownOrigin { ref cursor } => Stop::failed(format!(
+            "{error}. Name the source's nodes in FROM. If they are lost, run `loglog names release \
+             {cursor}` on the target, and skip its own entries with --from"
+        )),
+        CopyError::OriginRefused { .. } => Stop::failed(error.to_string()),
         CopyError::SameLog => Stop::new(Exit::Usage, error.to_string()),
     }
 }

@@ -3,6 +3,9 @@
 //! An entry's sequence in the target is its end in the source. So the target knows where to
 //! continue, and the copier keeps nothing: after any failure it asks the target again.
 
+mod origins;
+mod receipts;
+
 use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::future::ready;
@@ -17,6 +20,8 @@ use loglog_proto::{ClusterId, Length, Offset, crc32c};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
+use self::origins::{Origins, Side};
+use self::receipts::{Receipt, Receipts};
 use crate::backoff;
 use crate::client::Client;
 use crate::connection::ReplySink;
@@ -31,7 +36,8 @@ use crate::read::Entry;
 const RUN_MAX: usize = 1024;
 /// Bytes of the source that may be on their way: enough to keep the target's disk busy.
 const IN_FLIGHT_MAX: Length = Length::new(12 << 20);
-/// How often the cursor in the source is saved. Each time adds an entry there.
+/// How often the cursor in the source and the receipt in the target are saved. Each time adds
+/// entries there.
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a [`Copier`] copies. By default everything, for ever.
@@ -91,17 +97,57 @@ pub enum CopyError {
     /// Source and target are the same log, so the copy would never end.
     #[error("source and target are the same log: name another one")]
     SameLog,
+    /// The next entries of the source may have been copied from the target, directly or through
+    /// other logs. [`CopyOptions::from`] skips them.
+    #[error(
+        "the source's entries from offset {offset} to {end} were copied there by the writer \
+         '{writer}', which has entries of the target: they would return to their own log"
+    )]
+    Circle {
+        /// The name in the source under which they were appended.
+        writer: String,
+        /// Where the first of them begins.
+        offset: Offset,
+        /// Where they end, before another writer's entry or the end of the source.
+        end: Offset,
+    },
+    /// The source is an archive alone, and its log has been copied to from the target.
+    #[error(
+        "the target's cursor '{cursor}' shows that it was copied to the source, and an archive \
+         does not tell which entries came from there"
+    )]
+    UnknownOrigin {
+        /// The opposite copier's cursor in the target.
+        cursor: String,
+    },
+    /// The source has entries of a third log, and the target refuses the name that says so.
+    #[error("the target refuses the name '{name}', which prevents copies in a circle: {error}")]
+    OriginRefused {
+        /// The name in the target.
+        name: String,
+        /// The target's refusal.
+        error: Error,
+    },
+}
+
+/// An entry that was sent to the target.
+struct Sent {
+    end: Offset,
+    receipt: Receipt,
 }
 
 /// Copies payloads from one log into another, in order and each once, however many copiers run and
-/// however often they die.
+/// however often they die. It stops before an entry that may have come from the target.
 #[derive(Debug)]
 pub struct Copier {
     source: Client,
     target: Client,
     name: String,
     source_id: ClusterId,
+    target_id: ClusterId,
+    writer: String,
     cursor: String,
+    receipts: Receipts,
     options: CopyOptions,
     /// How far the target has the source, once that is known.
     copied: watch::Sender<Option<Offset>>,
@@ -129,7 +175,20 @@ impl Copier {
             return Err(CopyError::SameLog);
         }
         let (cursor, copied) = (format!("{name}/to-{to}"), watch::Sender::new(None));
-        Ok(Self { source, target, name: name.to_owned(), source_id: from, cursor, options, copied })
+        let (name, writer) = (name.to_owned(), format!("{name}/{from}"));
+        let receipts = Receipts::new(target.clone(), writer.clone());
+        Ok(Self {
+            source,
+            target,
+            name,
+            source_id: from,
+            target_id: to,
+            writer,
+            cursor,
+            receipts,
+            options,
+            copied,
+        })
     }
 
     /// The source's cluster id. Two logs with one id need copiers with different names.
@@ -139,7 +198,7 @@ impl Copier {
     }
 
     async fn writer(&self) -> Result<NamedWriter, Error> {
-        self.target.writer(&format!("{}/{}", self.name, self.source_id)).await
+        self.target.writer(&self.writer).await
     }
 
     /// Copies until the end that the options set, through outages of any length. Returns how far
@@ -152,9 +211,10 @@ impl Copier {
             let end = tokio::select! {
                 end = self.copy_with_retries(&tell) => end?,
                 never = self.save_cursor(&tell) => match never {},
+                never = self.receipts.keep_saving() => match never {},
             };
-            // A cursor that lags only keeps more of the source.
-            let _ = self.source.set_cursor(&self.cursor, end).await;
+            // A cursor that lags only keeps more of the source, and an old receipt proves less.
+            let _ = tokio::join!(self.source.set_cursor(&self.cursor, end), self.receipts.save());
             Ok(end)
         };
         self.target.hub().runtime().within(copying).await
@@ -179,10 +239,13 @@ impl Copier {
 
     async fn copy_with_retries(&self, tell: &impl Fn(CopyEvent<'_>)) -> Result<Offset, CopyError> {
         let (mut failures, mut trimmed_at) = (0, None);
+        let source = Side { log: self.source.clone(), id: self.source_id };
+        let target = Side { log: self.target.clone(), id: self.target_id };
+        let mut origins = Origins::new(source, target, self.writer.clone());
         loop {
             let before = *self.copied.borrow();
             let error = match self.writer().await {
-                Ok(writer) => match self.copy(&writer, tell).await {
+                Ok(writer) => match self.copy(&writer, &mut origins, tell).await {
                     // Another copier is ahead, or the name must be asked for again (S42).
                     Err(CopyError::Target(Error::Refused(refusal)))
                         if [Code::OutOfOrder, Code::UnknownWriter, Code::Forbidden]
@@ -228,12 +291,14 @@ impl Copier {
     async fn copy(
         &self,
         writer: &NamedWriter,
+        origins: &mut Origins,
         tell: &impl Fn(CopyEvent<'_>),
     ) -> Result<Offset, CopyError> {
         let connection = self.target.hub().connection(Route::Leader).await;
         let connection = connection.map_err(CopyError::Target)?;
         let mut previous = writer.last();
         let mut previous_crc = self.crc_before(previous).await.map_err(CopyError::Source)?;
+        self.receipts.check(&self.source, writer).await?;
         let mut copied = self.options.from.unwrap_or_default().max(match previous {
             Some(last) => Offset::new(last),
             None => self.beginning().await?,
@@ -241,8 +306,7 @@ impl Copier {
         let entries = self.entries(copied).await.map_err(CopyError::Source)?;
         let mut entries = entries.ready_chunks(RUN_MAX);
         let sink = ReplySink { link: LinkId(0), to: Arc::new(Inbox::default()) };
-        // The ends of the entries that are on their way.
-        let mut in_flight = VecDeque::new();
+        let mut in_flight = VecDeque::<Sent>::new();
         let mut ended = None;
         loop {
             self.copied.send_replace(Some(copied));
@@ -251,7 +315,7 @@ impl Copier {
                 return Result::map(ended, |()| copied);
             }
             let has_space = in_flight.len() + RUN_MAX <= WRITER_SEQUENCES_MAX
-                && in_flight.back().is_none_or(|sent| *sent - copied < IN_FLIGHT_MAX);
+                && in_flight.back().is_none_or(|sent| sent.end - copied < IN_FLIGHT_MAX);
             let run = tokio::select! {
                 biased;
                 answers = sink.to.replies() => {
@@ -259,7 +323,10 @@ impl Copier {
                         answer.map_err(|refusal| CopyError::Target(Error::Refused(refusal)))?;
                         copied = copied.max(Offset::new(attempt.sequence.get()));
                     }
-                    in_flight.drain(..in_flight.partition_point(|end| *end <= copied));
+                    let done = in_flight.partition_point(|sent| sent.end <= copied);
+                    if let Some(sent) = in_flight.drain(..done).next_back() {
+                        self.receipts.note(sent.receipt);
+                    }
                     continue;
                 }
                 () = connection.closed() => return Err(CopyError::Target(connection.lost())),
@@ -268,17 +335,23 @@ impl Copier {
             ended = run.is_none().then_some(Ok(()));
             let mut appends = Vec::new();
             for entry in run.unwrap_or_default() {
-                match entry {
-                    Ok(Entry { end, payload, .. }) => {
-                        let before = previous.replace(end.get());
-                        let mut append = writer.request(before, end.get(), payload);
-                        append.previous_crc = previous_crc.take();
-                        appends
-                            .push((Attempt { generation: 0, sequence: append.sequence }, append));
-                        in_flight.push_back(end);
+                let admitted = match entry {
+                    Ok(entry) => origins.admit(&entry).await.map(|()| entry),
+                    Err(error) => Err(CopyError::Source(error)),
+                };
+                let entry = match admitted {
+                    Ok(entry) => entry,
+                    Err(error) => {
+                        ended = Some(Err(error));
+                        break;
                     }
-                    Err(error) => ended = Some(Err(CopyError::Source(error))),
-                }
+                };
+                let end = entry.end;
+                in_flight.push_back(Sent { end, receipt: Receipt::new(writer, &entry) });
+                let before = previous.replace(end.get());
+                let mut append = writer.request(before, end.get(), entry.payload);
+                append.previous_crc = previous_crc.take();
+                appends.push((Attempt { generation: 0, sequence: append.sequence }, append));
             }
             if !appends.is_empty() {
                 connection.append(appends, sink.clone());
