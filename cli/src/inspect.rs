@@ -214,8 +214,9 @@ fn entry_text(entry: &InspectedEntry<'_>) -> String {
         entry.sequence,
         entry.payload.len(),
     );
-    if let Some(told) = marks::told_by(entry.kind, entry.payload) {
-        text.push_str(&format!("  {}", rfc3339(UNIX_EPOCH + told.time)));
+    let mark = marks::told_by(entry.kind, entry.payload).map(|it| it.time);
+    if let Some(time) = mark.or_else(|| marks::reading_of(entry.kind, entry.payload)) {
+        text.push_str(&format!("  {}", rfc3339(UNIX_EPOCH + time)));
     }
     if entry.kind == Kind::Data {
         let shown = &entry.payload[..entry.payload.len().min(PREVIEW)];

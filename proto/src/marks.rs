@@ -1,7 +1,11 @@
 //! Time marks: entries in which a leader tells its clock. Source:
 //! docs/reference/format.md#time-marks.
 
+mod ages;
+
 use std::time::Duration;
+
+pub use self::ages::AgeScan;
 
 use crate::entry::Kind;
 use crate::position::Length;
@@ -14,6 +18,11 @@ pub const WITHOUT_MARK_MAX: Length = Length::new(20 << 20);
 /// An entry was appended less than this long after the mark before it, by the leader's clock.
 pub const VALID: Duration = Duration::from_secs(60);
 
+/// From this distance on, a time in the log is ahead of the clocks. Less has passed soon.
+pub const AHEAD_MIN: Duration = Duration::from_hours(1);
+
+/// The first byte of a clock reading, which has the layout of [`TIME`]. Unlike a mark it may fall.
+pub const READING: u8 = 7;
 /// The first byte of a control entry that tells the time. Milliseconds since 1970 follow, as a u64.
 pub const TIME: u8 = 3;
 /// Set in the clock of an entry that opens a term if time marks follow in that term.
@@ -55,4 +64,11 @@ pub fn told_by(kind: Kind, payload: &[u8]) -> Option<Told> {
     let clock = u64::from_le_bytes(clock.try_into().ok()?);
     let time = Duration::from_millis(clock & !MARKS_FOLLOW);
     Some(Told { time, marks_follow: is_mark || clock & MARKS_FOLLOW != 0 })
+}
+
+/// What the clocks said, if the entry is a clock reading.
+#[must_use]
+pub fn reading_of(kind: Kind, payload: &[u8]) -> Option<Duration> {
+    let (Kind::Control, [READING, clock @ ..]) = (kind, payload) else { return None };
+    Some(Duration::from_millis(u64::from_le_bytes(clock.try_into().ok()?)))
 }

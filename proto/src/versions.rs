@@ -25,7 +25,7 @@ pub const PROTOCOL: Versions = Versions { oldest: 1, newest: 1 };
 /// | 3 | [seals](crate::seal) |
 /// | 4 | [holds](crate::holds), [service entries](crate::service), [late seals](crate::seal), version 2 of the gateways' commands |
 /// | 5 | version 3 of the gateways' commands, cursors of readers of service entries, reserves and moved bytes of holds, expiry and origins in archives |
-/// | 6 | the next version of each gateway's commands |
+/// | 6 | [clock readings](crate::marks::READING), the next version of each gateway's commands |
 pub const LEVELS: Versions = Versions { oldest: 1, newest: GATEWAYS_4 };
 
 /// The level from which on leaders write times and names into the log.
@@ -55,6 +55,9 @@ pub const GAPS_IN_ARCHIVES: u32 = 5;
 
 /// The level from which on leaders also seal behind the cluster's own entries.
 pub const LATE_SEALS: u32 = 4;
+
+/// The level from which on leaders write [clock readings](crate::marks::READING) while the log's time is ahead.
+pub const CLOCK_READINGS: u32 = 6;
 
 /// The level from which on cursors may have holds.
 pub const HOLDS: u32 = 4;

@@ -9,7 +9,7 @@ use loglog_core::consensus::AdminRequest;
 use loglog_core::log::retention::{Keep, Overdue, Plan, Retention};
 use loglog_proto::Offset;
 use loglog_proto::error::Refusal;
-use loglog_proto::versions::SEALS;
+use loglog_proto::versions::{CLOCK_READINGS, SEALS};
 use loglog_runtime::context::Ctx;
 use loglog_runtime::faults::{Fault, fail_as_told};
 use loglog_runtime::handle::Handle;
@@ -122,6 +122,7 @@ async fn trim(
     let mut retention =
         remembered.take().unwrap_or_else(|| Retention::new(keep, started.elapsed()));
     retention.set_leeway(leeway);
+    retention.set_log_ahead(known.log_ahead_ms.is_some() && known.level >= CLOCK_READINGS);
     let (holds, mut names) = (view.holds(), known.names.clone());
     names.retain(|it| holds.iter().all(|(_, held)| **held != it.name));
     let lowest_hold = holds.first().map(|(hold, _)| *hold);

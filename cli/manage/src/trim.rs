@@ -9,7 +9,9 @@ use loglog_cli_common::connect::{Endpoints, stop};
 use loglog_cli_common::exit::{Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::tell;
-use loglog_client::{Change, HeldCursor, Managed, Offset};
+use loglog_client::{Change, Client, Error, HeldCursor, Length, Managed, Offset, ReadOptions};
+use loglog_proto::marks::AgeScan;
+use loglog_proto::versions::CLOCK_READINGS;
 
 use crate::members::{How, ask, show};
 
@@ -59,15 +61,8 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
         (None, age) => {
             let members = client.members().await.map_err(|error| stop(&error))?;
             let now = common_time(&members, SystemTime::now()).map_err(Stop::failed)?;
-            if let Some(newest) = members.log_ahead_ms {
-                let newest = rfc3339(UNIX_EPOCH + Duration::from_millis(newest));
-                tell!(
-                    "loglog: the newest time in the log is {newest}, since a leader's clock was \
-                     ahead: what came later stays until then. Trim it with --before"
-                );
-            }
-            let since = now.checked_sub(age.unwrap_or_default()).unwrap_or(UNIX_EPOCH);
-            Before::At(client.offset_at(since).await.map_err(|error| stop(&error))?)
+            let found = aged_end(&client, &members, age.unwrap_or_default(), now).await;
+            Before::At(found.map_err(|error| stop(&error))?)
         }
     };
     let offset = match before {
@@ -87,6 +82,39 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     }
     let mut output = Output::new();
     after_change(output.line(managed.start).and_then(|()| output.flush()))
+}
+
+/// Where the entries end that are older than `age`. If the log's time is ahead, this reads them.
+async fn aged_end(
+    client: &Client,
+    members: &Managed,
+    age: Duration,
+    now: SystemTime,
+) -> Result<Offset, Error> {
+    let by_marks = client.offset_at(now.checked_sub(age).unwrap_or(UNIX_EPOCH)).await?;
+    let Some(newest) = members.log_ahead_ms else { return Ok(by_marks) };
+    if members.level < CLOCK_READINGS {
+        let newest = rfc3339(UNIX_EPOCH + Duration::from_millis(newest));
+        tell!(
+            "loglog: the newest time in the log is {newest}, since a leader's clock was ahead. \
+             Run `loglog upgrade`, so that the entries get older again, or trim with --before"
+        );
+        return Ok(by_marks);
+    }
+    let now = now.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let (ends, mut bytes) = (client.without_archive().ends().await?, Vec::new());
+    let (mut scan, mut read_end) = (AgeScan::new(ends.start), ends.start);
+    while read_end < ends.end {
+        let data = client.read_with(ReadOptions::at(read_end).min_end(ends.end)).await?;
+        read_end += Length::of(data.bytes.len());
+        bytes.extend_from_slice(&data.bytes);
+        let before = scan.at();
+        if scan.feed(&bytes, age, now).is_none() || data.bytes.is_empty() {
+            break;
+        }
+        bytes.drain(..(scan.at() - before).as_usize());
+    }
+    Ok(by_marks.max(scan.old_end()))
 }
 
 /// What time it is by the cluster's clocks and by ours, or why that is not certain. By a wrong one,

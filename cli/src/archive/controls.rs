@@ -12,7 +12,9 @@ use loglog_core::log::names::{Claim, Named};
 use loglog_proto::entry::{EntryRef, Kind, encode_into};
 use loglog_proto::limits::WRITER_MEMORY;
 use loglog_proto::marks::WITHOUT_MARK_MAX;
-use loglog_proto::versions::{CLAIMS, CURSORS_OF_ALL, HOLDS, LATE_SEALS, SEALS, SERVICE_ENTRIES};
+use loglog_proto::versions::{
+    CLAIMS, CLOCK_READINGS, CURSORS_OF_ALL, HOLDS, LATE_SEALS, SEALS, SERVICE_ENTRIES,
+};
 use loglog_proto::{Length, Offset, crc32c, service, walk};
 
 #[derive(Clone)]
@@ -45,6 +47,7 @@ pub(crate) fn level_needed(at: Offset, bytes: &[u8]) -> u32 {
         Control::Seal => SEALS,
         Control::LateSeal(_) => LATE_SEALS,
         Control::UsersEnd(_) => SERVICE_ENTRIES,
+        Control::Reading(_) => CLOCK_READINGS,
         Control::Names(it) => it.names.into_iter().map(|it| of_name(it.1)).max().unwrap_or(0),
         Control::Trim(_) | Control::Members { .. } | Control::Time(_) => 0,
     });

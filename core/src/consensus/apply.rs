@@ -22,7 +22,11 @@ impl<T> Consensus<T> {
         match Control::decode(&payload).expect("control entries are checked before they are taken")
         {
             Control::Trim(start) => self.trim_to(start, turn),
-            Control::Time(_) | Control::Seal | Control::LateSeal(_) | Control::UsersEnd(_) => {}
+            Control::Time(_)
+            | Control::Reading(_)
+            | Control::Seal
+            | Control::LateSeal(_)
+            | Control::UsersEnd(_) => {}
             Control::Names(statement) => {
                 let end = self.local.raw.store().end_of(log_id(entry).index);
                 self.writers.names.apply(end.unwrap_or(self.local.committed.offset), statement);

@@ -10,9 +10,6 @@ use loglog_proto::NodeId;
 /// From how many seconds on a clock is wrong. Between nodes that use NTP it is far below one.
 const WRONG_FROM_S: u64 = 60;
 
-/// From where on people hear that the log's time is ahead of the clocks. Less has passed soon.
-pub(super) const LOG_AHEAD_FROM: Duration = Duration::from_secs(3600);
-
 /// Now, by both clocks of a node, in milliseconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Moment {

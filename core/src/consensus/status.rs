@@ -5,11 +5,11 @@ use std::time::Duration;
 use loglog_proto::peer::{PeerAccepted, SilentVoter};
 use loglog_proto::{ClusterId, Index, NodeId, Offset, RaftId, Term};
 
-use super::clocks::LOG_AHEAD_FROM;
 use super::{Consensus, Fork, Role, WrongClock};
 use crate::effects::Committed;
 use crate::log::names::{Cursor, HoldSet, NamedWriters};
 use crate::log::retention::Leeway;
+use loglog_proto::marks::AHEAD_MIN;
 
 /// How consensus stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,7 +123,7 @@ impl<T> Consensus<T> {
     /// The newest time in the log, if it is much ahead of the members' clocks.
     pub(super) fn log_ahead(&self) -> Option<Duration> {
         let newest = self.times.now(Duration::ZERO);
-        (newest >= self.members.clocks().time()? + LOG_AHEAD_FROM).then_some(newest)
+        (newest >= self.members.clocks().time()? + AHEAD_MIN).then_some(newest)
     }
 
     /// The named writers, as far as the log is committed.

@@ -15,6 +15,7 @@
 //!     seal        5
 //!     late seal   5, end of the last client's entry u64
 //!     users' end  6, end of the last user's entry u64
+//!     reading     7, milliseconds since 1970 u64
 //!     snapshot    start, end offset u64, segment limit u64, membership's index u64, level u32,
 //!                 members
 //!
@@ -73,6 +74,8 @@ pub enum Control {
     LateSeal(Offset),
     /// No user's entry lies between this offset and this entry (S48).
     UsersEnd(Offset),
+    /// The leader's clock, since 1970, where the last [`Self::Time`] is ahead of it.
+    Reading(Duration),
 }
 
 /// What takes the place of a log that is no longer to be had from its beginning (S25): its bytes
@@ -128,6 +131,10 @@ impl Control {
                 out.put_u8(marks::TIME);
                 out.put_u64_le(marks::millis(*time));
             }
+            Self::Reading(time) => {
+                out.put_u8(marks::READING);
+                out.put_u64_le(marks::millis(*time));
+            }
             Self::Names(Statement { is_full, names }) => {
                 out.put_slice(&[NAMES, u8::from(*is_full)]);
                 names.iter().for_each(|(name, named)| put_name(&mut out, name, *named));
@@ -155,10 +162,10 @@ impl Control {
             Some(MEMBERS) => from.level().and_then(|level| {
                 from.members().map(|(voters, learners)| Self::Members { level, voters, learners })
             }),
-            Some(marks::TIME) => {
+            Some(first @ (marks::TIME | marks::READING)) => {
                 let time = from.u64().map(Duration::from_millis);
                 time.filter(|time| u128::from(marks::millis(*time)) == time.as_millis())
-                    .map(Self::Time)
+                    .map(if first == marks::TIME { Self::Time } else { Self::Reading })
             }
             Some(SEAL) if from.0.is_empty() => Some(Self::Seal),
             Some(SEAL) => from.u64().map(Offset::new).map(Self::LateSeal),
@@ -427,7 +434,7 @@ mod tests {
         Some(Named::Held { cursor: Offset::new(9), hold: Offset::new(8), live_bytes: 7, claim })
     }
 
-    fn controls() -> [Control; 7] {
+    fn controls() -> [Control; 8] {
         let start =
             LogStart { offset: Offset::new(77), index: Index::new(9), previous_term: Term::new(3) };
         [
@@ -443,6 +450,7 @@ mod tests {
                 learners: Vec::new(),
             },
             Control::Time(Duration::from_millis(1234)),
+            Control::Reading(Duration::from_millis(1234)),
             Control::Seal,
             Control::LateSeal(Offset::new(4711)),
             Control::Names(Statement {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use loglog_proto::limits::BATCH_BYTES;
 use loglog_proto::manage::Name;
+use loglog_proto::marks::AgeScan;
 use loglog_proto::response::Hold;
 use loglog_proto::{Length, Offset, since};
 use loglog_storage::LogReader;
@@ -18,6 +19,11 @@ use crate::consensus::{AdminRequest, last_clients_end};
 const SEARCHES_PER_AGE: u32 = 100;
 /// For large ages it is repeated this often, so that trims stay small.
 const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(600);
+
+/// While the log's time is ahead, one plan scans so many bytes at most, so that others need not wait.
+const SCAN_MAX: Length = Length::new(256 << 20);
+/// Each plan reads so much again, and it stays in the processor's cache.
+const SCAN_READ_BYTES: usize = 64 << 10;
 
 /// No hold ends so soon after the node's start: its limits may be new, or it was switched off for
 /// long. With a whole `keep.hold_max`, a node that restarts every night would never end a hold.
@@ -150,6 +156,9 @@ pub struct Retention {
     started: Option<Duration>,
     aged: Search,
     unprotected: Search,
+    is_log_ahead: bool,
+    /// Finds the entries that `aged` misses while the log's time is ahead.
+    scan: Option<AgeScan>,
     /// Since when a segment with a cursor is beyond the limits, by its base.
     due_since: BTreeMap<Offset, Duration>,
 }
@@ -181,6 +190,34 @@ impl Retention {
     /// For the plans from now on.
     pub const fn set_leeway(&mut self, leeway: Leeway) {
         self.leeway = leeway;
+    }
+
+    /// Whether the log's time is ahead of the clocks, and the log has clock readings.
+    pub const fn set_log_ahead(&mut self, is_ahead: bool) {
+        self.is_log_ahead = is_ahead;
+    }
+
+    /// Where the entries end that are beyond `keep.age_max`.
+    fn aged_end(&mut self, age: Duration, log: &CommittedLog, now: Option<Duration>) -> Offset {
+        let by_marks = self.aged.older_than(age, log, now);
+        let Some(now) = now.filter(|_| self.is_log_ahead) else {
+            self.scan = None;
+            return by_marks;
+        };
+        self.scan.take_if(|it| !it.holds_at(now) || it.at() < log.start());
+        let scan = self.scan.get_or_insert_with(|| {
+            let base = log.bases.iter().rfind(|base| **base < by_marks);
+            AgeScan::new(base.copied().unwrap_or(log.start()))
+        });
+        let (end, mut needed) = (log.end.min(scan.at() + SCAN_MAX), scan.feed(&[], age, now));
+        while let Some(least) = needed
+            && scan.at() < end
+            && let Ok(bytes) = log.reader.read(scan.at(), least.max(SCAN_READ_BYTES), log.end)
+            && bytes.len() >= least
+        {
+            needed = scan.feed(&bytes, age, now);
+        }
+        by_marks.max(scan.old_end())
     }
 
     fn bytes_max(&self) -> Option<Length> {
@@ -250,7 +287,7 @@ impl Retention {
         let by_size = self.bytes_max().map(|max| {
             log.bases.iter().copied().find(|base| log.end - *base <= max).unwrap_or(log.end)
         });
-        let by_age = self.keep.age_max.map(|age| self.aged.older_than(age, log, now));
+        let by_age = self.keep.age_max.map(|age| self.aged_end(age, log, now));
         let mut due = by_size.max(by_age).unwrap_or_default();
         if let Some(age) = self.keep.never_before.filter(|_| due > log.start()) {
             due = due.min(self.unprotected.older_than(age, log, now));

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use loglog_proto::Offset;
 use loglog_proto::entry::Kind;
-use loglog_proto::marks::{MARK_EVERY, VALID, told_by};
+use loglog_proto::marks::{MARK_EVERY, VALID, reading_of, told_by};
 use loglog_proto::seal::{clients_end, is_seal};
 
 /// The newest time in the log, and the newest seal.
@@ -19,6 +19,8 @@ use loglog_proto::seal::{clients_end, is_seal};
 pub struct Times {
     /// What the leader's clock said, since 1970.
     newest: Duration,
+    /// What the last mark or clock reading says.
+    last: Duration,
     /// Where the last time stands, unless that was truncated or no marks follow it.
     at: Option<Offset>,
     /// Where the last seal stands, unless that was truncated.
@@ -33,6 +35,9 @@ impl Times {
         if let Some(told) = told_by(kind, payload) {
             let at = told.marks_follow.then_some(offset);
             (self.newest, self.at) = (told.time.max(self.newest), at);
+            self.last = told.time;
+        } else if let Some(time) = reading_of(kind, payload) {
+            self.last = time;
         } else if is_seal(kind, payload) {
             // The last mark may be trimmed before the entries that follow.
             self.at = None;
@@ -62,6 +67,11 @@ impl Times {
     /// Whether a mark has to stand before the next append, which begins at `end`.
     pub(crate) fn is_due(&self, clock: Duration, end: Offset) -> bool {
         self.now(clock) - self.newest >= VALID || self.at.is_none_or(|at| end >= at + MARK_EVERY)
+    }
+
+    /// Whether a clock reading has to stand before the next append, although no mark is due.
+    pub(crate) fn is_reading_due(&self, clock: Duration) -> bool {
+        clock.abs_diff(self.last) >= VALID
     }
 }
 

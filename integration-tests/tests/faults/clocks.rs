@@ -186,3 +186,45 @@ fn entries_have_the_others_time_if_the_leaders_clock_is_wrong() {
         assert!(differ < Duration::from_secs(90), "{name}: {differ:?}");
     }
 }
+
+#[test]
+fn entries_expire_by_a_clock_that_was_ahead_once_and_never_by_one_that_was_behind() {
+    let Some(preload) = preload() else { return };
+    let dir = tempfile::tempdir().unwrap();
+    let clock = dir.path().join("clock");
+    std::fs::write(&clock, "+0").unwrap();
+    let mut layout = Layout::new(LOGLOGD, 1);
+
+    let place = layout.places.get_mut(&1).expect("there is one");
+    place.environment = preload;
+    let file = clock.to_str().unwrap().to_owned();
+    place.environment.insert("FAKETIME_TIMESTAMP_FILE".to_owned(), file);
+    let environment = place.environment.clone();
+    place.environment.insert("LOGLOGD_KEEP__AGE_MAX".to_owned(), "30 d".to_owned());
+    let mut cluster = Cluster::form(layout);
+    let address = cluster.client(1).to_owned();
+    let loglog = |args: &[&str]| {
+        let mut command = Command::new(crate::kit::LOGLOG);
+        let output = command.envs(&environment).args(["--endpoints", &address]).args(args).output();
+        let output = output.unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    let mut append_at = |time: &str| {
+        cluster.stop(1);
+        std::fs::write(&clock, time).unwrap();
+        cluster.restart(1);
+        loglog(&["append", "-m", &format!("at {time}")]);
+    };
+    for time in [AHEAD, "+1d", BEHIND, "+2d"] {
+        append_at(time);
+    }
+    loglog(&["trim", "--older-than", "3 d"]);
+    assert_eq!(loglog(&["read"]), "at +400d\nat +1d\nat -400d\nat +2d\n");
+    append_at("+10d");
+    loglog(&["trim", "--older-than", "3 d"]);
+    assert_eq!(loglog(&["read"]), "at +10d\n");
+    append_at("+20d");
+    append_at("+45d");
+    until("keep.age_max trims", DEADLINE, || loglog(&["read"]) == "at +20d\nat +45d\n");
+}

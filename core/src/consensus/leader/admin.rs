@@ -99,6 +99,7 @@ impl<T> Leader<T> {
             | Control::Names(_)
             | Control::Seal
             | Control::LateSeal(_)
+            | Control::Reading(_)
             | Control::UsersEnd(_) => Vec::new(),
             Control::Members { voters, learners, .. } => {
                 membership::steps(&local.meta.membership, voters, learners)
@@ -455,6 +456,7 @@ impl<T> Consensus<T> {
             | Control::Names(_)
             | Control::Seal
             | Control::LateSeal(_)
+            | Control::Reading(_)
             | Control::UsersEnd(_) => self.managed(message),
             Control::Members { level, voters, learners } => {
                 let index = self.local.raw.store().last().index.next();

@@ -12,7 +12,7 @@ use loglog_proto::error::{Code, Refusal};
 use loglog_proto::limits::{BATCH_BYTES, INLINE_BYTES_MAX};
 use loglog_proto::response::Appended;
 use loglog_proto::service::is_urgent;
-use loglog_proto::versions::TIMES_AND_NAMES;
+use loglog_proto::versions::{CLOCK_READINGS, TIMES_AND_NAMES};
 use loglog_proto::{Index, Length, LogId, Term};
 use loglog_storage::NewEntry;
 use raft::ReadState;
@@ -318,7 +318,7 @@ impl<T> Consensus<T> {
     /// Whether a time mark is due before an append that will add no entry behind it.
     fn may_end_with_mark(&mut self) -> bool {
         let end = self.local.raw.store().end();
-        self.members.clocks().time().is_some_and(|clock| self.times.is_due(clock, end))
+        self.due_mark().is_some()
             && self
                 .leader
                 .queue
@@ -326,19 +326,26 @@ impl<T> Consensus<T> {
                 .is_some_and(|next| self.writers.decide(next, end) != Decision::Go)
     }
 
-    /// Writes a time mark, if one has to stand before the next append or change of names.
+    /// The time mark or clock reading that has to stand before the next append or change of names.
+    fn due_mark(&self) -> Option<Control> {
+        let (clock, level) = (self.members.clocks().time()?, self.local.meta.membership.level);
+        if level >= TIMES_AND_NAMES && self.times.is_due(clock, self.local.raw.store().end()) {
+            return Some(Control::Time(self.times.now(clock)));
+        }
+        (level >= CLOCK_READINGS && self.times.is_reading_due(clock))
+            .then_some(Control::Reading(clock))
+    }
+
+    /// Writes a time mark if one is due, and then a clock reading if that mark is ahead.
     pub(super) fn tell_time(&mut self, turn: &mut Turn<T>) {
-        let Some(clock) = self.members.clocks().time() else { return };
-        let is_due = self.local.meta.membership.level >= TIMES_AND_NAMES
-            && self.times.is_due(clock, self.local.raw.store().end())
-            && !self.members.disk_full(&self.local, 0);
-        // If the log cannot take entries just now, the append is told so.
-        if is_due
-            && self
-                .leader
-                .propose_entry(&mut self.local, &Control::Time(self.times.now(clock)))
-                .is_ok()
-        {
+        for _ in 0..2 {
+            let Some(mark) = self.due_mark() else { return };
+            // If the log cannot take entries just now, the append is told so.
+            if self.members.disk_full(&self.local, 0)
+                || self.leader.propose_entry(&mut self.local, &mark).is_err()
+            {
+                return;
+            }
             self.drain(turn);
         }
     }

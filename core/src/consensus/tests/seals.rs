@@ -27,6 +27,7 @@ fn after(shell: &mut Shell, seconds: u64) -> String {
             Control::Seal => '|',
             Control::LateSeal(_) => '/',
             Control::Time(_) => 't',
+            Control::Reading(_) => 'r',
             Control::UsersEnd(_) => 'u',
             Control::Names(_) => 'n',
             Control::Members { .. } => 'm',
@@ -117,4 +118,18 @@ fn s43_from_level_4_on_a_late_seal_follows_a_cursor_that_got_no_seal() {
     let seal = &shell.written[shell.written.len() - 2].entries[0];
     assert_eq!(Control::decode(&seal.payload), Ok(Control::LateSeal(clients_end)));
     assert_eq!([request(shell, save()), after(shell, 100_000)], ["n", ""]);
+}
+
+#[test]
+fn clock_readings_follow_a_mark_that_is_ahead_from_level_6_on() {
+    for (level, expected) in [(5, ["d", "d", "d", "|t"]), (6, ["rd", "d", "rd", "|tr"])] {
+        let shell = &mut shell(level);
+        shell.consensus.local.settings.seal_interval = None;
+        shell.now.unix_ms += 9_000_000;
+        assert_eq!(append(shell, 0), "td");
+        shell.now.unix_ms -= 9_000_000;
+        let [first, second, third] = [0, 59, 1].map(|seconds| append(shell, seconds));
+        shell.consensus.local.settings.seal_interval = Some(Duration::from_secs(100));
+        assert_eq!([first, second, third, after(shell, 100)], expected);
+    }
 }
