@@ -21,8 +21,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::duties::announcer::Announcer;
 use crate::duties::folder::Folder;
-use crate::duties::unproven::Unproven;
-use crate::duties::{failover, retention};
+use crate::duties::{failover, foreign, retention};
 use crate::error::GatewayError;
 use crate::gateway::Gateway;
 use crate::gateway::presence::{ALIVE_INTERVAL, DRAIN, GONE_AFTER, Presence};
@@ -318,7 +317,7 @@ impl Runner {
             .with_further(&self.advertised[1..])
             .with_node(self.options.has_node)
             .with_topic_defaults(&self.service.new_topics.defaults);
-        let unproven = loop {
+        loop {
             let why = match gateway.progress.catch_up().await {
                 Ok(()) => {
                     // If this fails, it is tried again while the gateway serves.
@@ -327,9 +326,12 @@ impl Runner {
                     {
                         return error;
                     }
-                    let unproven = is_store_new.then(|| Unproven::of(&gateway));
-                    match announcer.announce().await {
-                        Ok(()) => break unproven,
+                    let joining = async {
+                        foreign::dismiss(&gateway, is_store_new).await?;
+                        announcer.announce().await
+                    };
+                    match joining.await {
+                        Ok(()) => break,
                         Err(GatewayError::Append(error)) if error.is_retryable() => {
                             error.to_string()
                         }
@@ -340,7 +342,7 @@ impl Runner {
             };
             info!(gateway.logger, "not ready yet: {}", why; "applied" => gateway.progress.applied().get());
             sleep(RETRY_WAIT).await;
-        };
+        }
         let own = || Arc::clone(&gateway);
         let cleaning = async {
             v1::run(&gateway).await;
@@ -356,9 +358,6 @@ impl Runner {
             // tried again while the gateway serves.
             if gateway.replica().state.topics.all().is_empty() {
                 let _ = v1::switch::switch_if_due(&gateway).await;
-            }
-            if let Some(unproven) = unproven {
-                unproven.settle(&gateway).await;
             }
             if self.advertised.len() > 1 || !self.options.topic_default.is_empty() {
                 hear_all(&gateway).await;

@@ -13,6 +13,7 @@ use crate::gateway::Gateway;
 use crate::gateway::presence::{ALIVE_INTERVAL, GONE_AFTER};
 use crate::state::Outcome;
 use crate::state::address::Address;
+use crate::state::brokers::Announcement;
 use crate::state::command::{Command, Tenure, VERSION_NEWEST};
 use crate::state::settings::Settings;
 
@@ -34,8 +35,7 @@ pub(crate) struct Announcer<'a> {
     further: &'a [Address],
     /// Whether it shares a process with the node that has its id.
     has_node: bool,
-    /// Its defaults for topics, in MessagePack.
-    topic_defaults: Bytes,
+    topic_defaults: Option<Settings>,
     /// When each gateway was last seen to live.
     seen: BTreeMap<i32, Instant>,
     /// The offset of its last `Alive`, unless an append has failed since.
@@ -58,7 +58,7 @@ impl<'a> Announcer<'a> {
             end_connections,
             further: &[],
             has_node: false,
-            topic_defaults: Bytes::new(),
+            topic_defaults: None,
             seen: BTreeMap::new(),
             alive_at: None,
             trial: None,
@@ -77,8 +77,7 @@ impl<'a> Announcer<'a> {
 
     /// Also announces its defaults for topics.
     pub(crate) fn with_topic_defaults(self, defaults: &Settings) -> Self {
-        let encoded = rmp_serde::to_vec(defaults).expect("a vector takes all");
-        Self { topic_defaults: encoded.into(), ..self }
+        Self { topic_defaults: Some(defaults.clone()), ..self }
     }
 
     /// What follows an `Alive`.
@@ -86,7 +85,15 @@ impl<'a> Announcer<'a> {
         let now = Instant::now();
         self.seen.extend(self.gateway.replica().state.brokers.all().keys().map(|id| (*id, now)));
         self.seen.retain(|_, at| now - *at < ABSENCE_MAX);
-        encode_data(self.further, &Vec::from_iter(self.seen.keys().copied()), self.has_node)
+        let announcement = Announcement {
+            version: VERSION_NEWEST,
+            further: self.further.to_vec(),
+            seen: Some(self.seen.keys().copied().collect()),
+            has_node: self.has_node,
+            cluster: Some(self.gateway.replica().cluster().to_owned()),
+            topic_defaults: self.topic_defaults.clone(),
+        };
+        announcement.encode().into()
     }
 
     /// Announces until an error comes that waiting does not cure.
@@ -137,7 +144,7 @@ impl<'a> Announcer<'a> {
         loop {
             let alive =
                 Command::Alive { id, address: presence.address.clone(), time: presence.time() };
-            let (before, data) = (self.alive_at.take(), [self.data(), self.topic_defaults.clone()]);
+            let (before, data) = (self.alive_at.take(), [self.data()]);
             if let Ok(outcome) = gateway.submit_apart(alive, &data).await? {
                 self.alive_at = Some(outcome.at);
                 self.check_twin(before, outcome.alive_before)?;
@@ -173,14 +180,6 @@ impl<'a> Announcer<'a> {
         }
         Ok(())
     }
-}
-
-pub(super) fn encode_data(further: &[Address], seen: &[i32], has_node: bool) -> Bytes {
-    let mut data = vec![VERSION_NEWEST];
-    rmp_serde::encode::write(&mut data, further).expect("a vector takes all");
-    rmp_serde::encode::write(&mut data, seen).expect("a vector takes all");
-    rmp_serde::encode::write(&mut data, &has_node).expect("a vector takes all");
-    data.into()
 }
 
 /// Ends the connections after a standstill, and tells the operator when commands are refused.

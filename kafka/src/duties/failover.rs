@@ -74,7 +74,7 @@ mod tests {
     use loglog_client::MemoryLog;
 
     use super::*;
-    use crate::duties::announcer::encode_data;
+    use crate::state::brokers::Announcement;
     use crate::testing::Rig;
     use crate::testing::commands::alive;
 
@@ -83,7 +83,8 @@ mod tests {
         let rig = Rig::start(MemoryLog::new().client()).await.unwrap();
         let announce =
             async |id, data: Bytes| rig.try_submit(alive(id, None), &[data]).await.unwrap().at;
-        let (in_daemon, separate) = (encode_data(&[], &[], true), encode_data(&[], &[], false));
+        let [in_daemon, separate] = [true, false]
+            .map(|has_node| Bytes::from(Announcement { has_node, ..Default::default() }.encode()));
         announce(1, in_daemon.clone()).await;
         let silent_since = announce(2, in_daemon.clone()).await;
         announce(3, in_daemon.clone()).await;

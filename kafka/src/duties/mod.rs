@@ -5,7 +5,7 @@ pub(crate) mod cleaning;
 pub(crate) mod compaction;
 pub(crate) mod failover;
 pub(crate) mod folder;
+pub(crate) mod foreign;
 pub(crate) mod forgetting;
 pub(crate) mod purging;
 pub(crate) mod retention;
-pub(crate) mod unproven;

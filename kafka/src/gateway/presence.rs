@@ -1,6 +1,6 @@
 //! Whether this gateway is in touch with the log, and so may take its clients' commands.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -27,6 +27,8 @@ pub(crate) struct Presence {
     is_leaving: watch::Sender<bool>,
     /// The gateways that have said that they stop, and when.
     draining: Mutex<BTreeMap<i32, (Address, Instant)>>,
+    /// The offset of each `Alive` that may come from the cluster from which this one was restored.
+    distrusted: Mutex<BTreeSet<u64>>,
 }
 
 struct Contact {
@@ -55,6 +57,7 @@ impl Presence {
             time: Mutex::default(),
             is_leaving: watch::Sender::new(false),
             draining: Mutex::default(),
+            distrusted: Mutex::default(),
         }
     }
 
@@ -141,8 +144,19 @@ impl Presence {
         }
     }
 
+    /// Clients are not told of a gateway while its last `Alive` is the one at this offset.
+    pub(crate) fn distrust(&self, alive_at: u64) {
+        self.distrusted.lock().insert(alive_at);
+    }
+
+    fn trusted<'a>(&self, brokers: &'a Brokers) -> impl Iterator<Item = (i32, &'a Address)> {
+        let all = brokers.all().iter();
+        let trusted = all.filter(|(_, it)| !self.distrusted.lock().contains(&it.alive_at));
+        trusted.map(|(id, it)| (*id, &it.address))
+    }
+
     pub(crate) fn has_others(&self, brokers: &Brokers) -> bool {
-        brokers.all().keys().any(|id| *id != self.id)
+        self.trusted(brokers).any(|(id, _)| id != self.id)
     }
 
     /// Whether it sends clients to other gateways, because it stops or has lost the log.
@@ -161,7 +175,7 @@ impl Presence {
 
     pub(crate) fn directory(&self, brokers: &Brokers) -> Directory {
         let mut serving: BTreeMap<_, _> =
-            brokers.all().iter().map(|(id, it)| (*id, it.address.clone())).collect();
+            self.trusted(brokers).map(|(id, address)| (id, address.clone())).collect();
         if serving.is_empty() {
             serving.insert(self.id, self.address.clone());
         }

@@ -41,6 +41,47 @@ pub(crate) struct Broker {
     first_alive_at: u64,
 }
 
+/// The data of an `Alive`. Earlier releases leave out its last values.
+#[derive(Default)]
+pub(crate) struct Announcement {
+    /// The newest version of commands that the sender knows.
+    pub(crate) version: u8,
+    /// The addresses of its listeners behind the first.
+    pub(crate) further: Vec<Address>,
+    /// The gateways that it has seen lately.
+    pub(crate) seen: Option<Vec<i32>>,
+    /// Whether it shares a process with the node that has its id.
+    pub(crate) has_node: bool,
+    /// The id of its cluster. Apply must not read it, since a restored log has to give the state
+    /// that the original gave.
+    pub(crate) cluster: Option<String>,
+    pub(crate) topic_defaults: Option<Settings>,
+}
+
+impl Announcement {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut data = vec![self.version];
+        rmp_serde::encode::write(&mut data, &self.further).expect("a vector takes all");
+        rmp_serde::encode::write(&mut data, &self.seen).expect("a vector takes all");
+        rmp_serde::encode::write(&mut data, &self.has_node).expect("a vector takes all");
+        rmp_serde::encode::write(&mut data, &self.cluster).expect("a vector takes all");
+        rmp_serde::encode::write(&mut data, &self.topic_defaults).expect("a vector takes all");
+        data
+    }
+
+    pub(crate) fn decode(data: &[u8]) -> Self {
+        let (version, mut rest) = data.split_first().unwrap_or((&1, &[]));
+        Self {
+            version: *version,
+            further: rmp_serde::from_read(&mut rest).unwrap_or_default(),
+            seen: rmp_serde::from_read(&mut rest).ok(),
+            has_node: rmp_serde::from_read(&mut rest).unwrap_or_default(),
+            cluster: rmp_serde::from_read(&mut rest).ok(),
+            topic_defaults: rmp_serde::from_read(&mut rest).ok(),
+        }
+    }
+}
+
 impl Default for Brokers {
     fn default() -> Self {
         Self {
@@ -193,12 +234,12 @@ impl Brokers {
         let (first_alive_at, before) =
             (before.map_or(at, |it| it.first_alive_at), before.map(|it| it.alive_at));
         self.living.insert(id, Broker { address, alive_at: at, first_alive_at });
-        let (version, mut rest) = data.split_first().unwrap_or((&1, &[]));
-        self.versions.insert(id, *version);
-        self.further.insert(id, rmp_serde::from_read(&mut rest).unwrap_or_default());
-        self.seen.insert(id, rmp_serde::from_read(&mut rest).ok());
-        self.has_node.insert(id, rmp_serde::from_read(&mut rest).unwrap_or_default());
-        self.topic_defaults.insert(id, rmp_serde::from_read(&mut rest).ok());
+        let announced = Announcement::decode(data);
+        self.versions.insert(id, announced.version);
+        self.further.insert(id, announced.further);
+        self.seen.insert(id, announced.seen);
+        self.has_node.insert(id, announced.has_node);
+        self.topic_defaults.insert(id, announced.topic_defaults);
         self.update_roster();
         Ok(before)
     }

@@ -26,10 +26,8 @@ pub(crate) type ByTopic<T> = Vec<(String, Vec<(i32, T)>)>;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Command {
-    /// `time` is the newest time mark that the sender has read. The data is a byte with the newest
-    /// version that the sender knows, or nothing if that is 1. The addresses of its further
-    /// listeners may follow in MessagePack, then the ids of the gateways that it has seen, whether
-    /// it shares a process with the node that has its id, and its defaults for topics.
+    /// `time` is the newest time mark that the sender has read. The data is an
+    /// [`Announcement`](super::brokers::Announcement).
     Alive {
         id: i32,
         address: Address,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use loglog_client::MemoryLog;
+use loglog_client::{MemoryLog, block_on};
 
 use crate::duties::announcer::Announcer;
 use crate::error::Code::{BrokerNotAvailable, NotEnoughReplicas};
@@ -135,4 +135,39 @@ async fn beside_a_released_gateway_the_leaders_are_those_that_it_names() {
     announce(&rig.gateway).await.unwrap();
     let directory = rig.gateway.presence.directory(&rig.gateway.replica().state.brokers);
     assert!((0..50).all(|it| Some(directory.leader("t", it)) == choose(1..=2, "t", it)));
+}
+
+#[test]
+fn a_starting_gateway_declares_those_of_another_cluster_gone_and_keeps_its_own() {
+    let log = MemoryLog::new();
+    let own = block_on(log.client().cluster()).unwrap().to_string();
+    for (id, cluster) in [(1, "original"), (2, "original"), (3, &own)] {
+        let values = [vec![4, 0x90, 0x90, 0xc2], rmp_serde::to_vec(cluster).unwrap()].concat();
+        let payload = alive(id, None).encode(0, &[values.into()]);
+        block_on(log.client().as_service().append(payload)).unwrap();
+    }
+    let served = Served::start_on(log, crate::Options::default());
+    let gateway = served.gateway();
+    let directory = gateway.presence.directory(&gateway.replica().state.brokers);
+    assert!(!directory.all().contains_key(&2));
+    let gone = served.commands().into_iter().filter_map(|it| match it {
+        Command::Gone { id, .. } => Some(id),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(gone.take(2)), [1, 2]);
+}
+
+#[tokio::test]
+async fn a_distrusted_gateway_is_named_to_clients_only_after_its_next_alive() {
+    let rig = Rig::start(MemoryLog::new().client()).await.unwrap();
+    let named = || {
+        let directory = rig.gateway.presence.directory(&rig.gateway.replica().state.brokers);
+        Vec::from_iter(directory.all().keys().copied())
+    };
+    announce(&rig.gateway).await.unwrap();
+    let at = rig.submit(alive(2, None)).await.at;
+    rig.gateway.presence.distrust(at);
+    assert_eq!(named(), [1]);
+    rig.submit(alive(2, None)).await;
+    assert_eq!(named(), [1, 2]);
 }
