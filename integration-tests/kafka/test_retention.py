@@ -69,6 +69,21 @@ class Retention(Case):
         self.assertEqual(user.bounds("t"), (0, 13))
         self.assert_all_read("t", [*staying, ("d", "12")])
 
+    def test_records_expire_after_the_clock_was_a_year_ahead(self) -> None:
+        self.let_pass(365 * 24 * 60)
+        self.minutes = 0
+        self.let_pass(5)
+        for topic, hours in ("short", 1), ("long", 100):
+            self.user.create(topic, retention_ms=hours * 3_600_000)
+            self.user.write(topic, "a")
+        # A record's age counts from the next reading of the clock.
+        self.let_pass(5)
+        wanted = self.signs_of_life() + 4
+        until("the controller to read the clock", lambda: self.signs_of_life() >= wanted)
+        self.let_pass(48 * 60)
+        until("the record to expire", lambda: self.user.bounds("short") == (1, 1))
+        self.assertEqual(self.user.bounds("long"), (0, 1))
+
     def test_clients_unpack_the_batches_that_compaction_has_rewritten(self):
         for codec in CODECS[1:]:
             self.user.create(codec, cleanup_policy="compact", min_compaction_lag_ms=3_600_000)

@@ -8,4 +8,5 @@ pub(crate) mod folder;
 pub(crate) mod foreign;
 pub(crate) mod forgetting;
 pub(crate) mod purging;
+pub(crate) mod readings;
 pub(crate) mod retention;

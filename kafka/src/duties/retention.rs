@@ -9,7 +9,7 @@ use loglog_client::Length;
 use loglog_gateway::blocks::{Block, Row, Sequence, read_block};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::duties::{forgetting, purging};
+use crate::duties::{forgetting, purging, readings};
 use crate::error::{GatewayError, Verdict};
 use crate::gateway::{Gateway, timed_out};
 use crate::state::State;
@@ -67,12 +67,16 @@ pub(crate) async fn run(gateway: Arc<Gateway>) -> GatewayError {
             if !is_in_charge(&gateway.replica().state.brokers) {
                 continue;
             }
+            let is_rare_work_due = forgot.elapsed() >= LIMIT_INTERVAL;
+            if is_rare_work_due {
+                let _ = readings::append_if_due(&gateway).await;
+            }
             let _ = match is_new() {
                 true => enforce_limits(&gateway, &mut searched).await,
                 false => v1::retention::enforce_limits(&gateway).await,
             };
             let _ = purging::purge_due(&gateway).await;
-            if forgot.elapsed() >= LIMIT_INTERVAL {
+            if is_rare_work_due {
                 forgot = Instant::now();
                 let _ = forget(&gateway).await;
             }

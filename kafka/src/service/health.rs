@@ -65,7 +65,7 @@ pub(crate) async fn report(service: &Service, log: &Client, own: &PartReport) ->
     }
 }
 
-/// Times in the log never fall, so after a clock that was ahead nothing gets older for a while.
+/// Time marks never fall. So after a clock that was ahead, nothing gets older without readings.
 async fn clock_ahead(gateway: &Gateway) -> Option<Trouble> {
     /// Clocks that NTP sets differ by far less.
     const AHEAD_MS_MAX: u64 = 3_600_000;
@@ -76,8 +76,8 @@ async fn clock_ahead(gateway: &Gateway) -> Option<Trouble> {
     timeout(READY_WAIT, gateway.log.members()).await.ok()?.ok()?.log_ahead_ms?;
     let hours = (log_ms - own_ms) / 3_600_000;
     let problem = format!("the log's time is {hours} h ahead, since a node's clock once was");
-    let cure = "until then no record expires by retention.ms. Limit topics by retention.bytes \
-        meanwhile";
+    let cure = "no record expires by retention.ms. Update all nodes and gateways, and run \
+        `loglog upgrade`: from level 6 on, records age by the corrected clocks";
     Some(Trouble::warning("retention_paused", "topics", problem, cure))
 }
 

@@ -178,6 +178,9 @@ pub(crate) enum Command {
 
     /// Apply follows version 4 from here on. It is void before a `SwitchTo3`.
     SwitchTo4,
+    /// The members' clocks said `unix_ms` after the entry at `offset` was appended. It counts only
+    /// while the time marks are ahead of that.
+    ReadClocks(TimeMark),
 }
 
 /// The topic with this `id`, as the entry `at` has deleted it.
@@ -354,7 +357,7 @@ impl Command {
             | Self::Beat { .. }
             | Self::SetTiming { .. } => 2,
             Self::SwitchTo3 | Self::UndeleteTopic { .. } | Self::PurgeTopics(_) => 3,
-            Self::SwitchTo4 => 4,
+            Self::SwitchTo4 | Self::ReadClocks(_) => 4,
             _ => 1,
         }
     }

@@ -116,7 +116,8 @@ pub(crate) struct Effects {
 
 impl State {
     pub(crate) fn tables(&mut self) -> Vec<&mut dyn Stored> {
-        let mut tables = vec![self.brokers.table(), self.clock.table()];
+        let mut tables = vec![self.brokers.table()];
+        tables.extend(self.clock.tables());
         tables.extend(self.groups.tables());
         tables.extend(self.topics.tables());
         tables.extend(self.producers.tables());
@@ -170,6 +171,11 @@ impl State {
             Command::Gone { id, alive_at } => {
                 let address = self.brokers.gone(id, alive_at);
                 outcome.leaver = address.filter(|_| alive_at.is_none()).map(|it| (id, it));
+            }
+            Command::ReadClocks(reading) => {
+                if reading.offset < at {
+                    self.clock.note_reading(reading);
+                }
             }
             Command::CreateTopic { name, partitions, settings } => {
                 self.topics.create(at, name, partitions, settings)?;

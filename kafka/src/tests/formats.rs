@@ -165,6 +165,9 @@ fn story_of_version_4() -> Vec<Command> {
         undelete(6, "t"),
         Command::DeleteTopic { name: "t".into(), id: 5 },
         undelete(10, "other"),
+        alive(1, Some(TimeMark { offset: 1, unix_ms: 9_000_000 })),
+        Command::ReadClocks(TimeMark { offset: 12, unix_ms: 100 }),
+        Command::ReadClocks(TimeMark { offset: 13, unix_ms: 9_000_000 }),
     ]
 }
 

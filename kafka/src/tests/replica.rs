@@ -20,7 +20,7 @@ use crate::testing::Rig;
 use crate::testing::commands::*;
 use crate::v1::checkpoint;
 
-const KINDS: usize = 28;
+const KINDS: usize = 29;
 
 /// Makes commands that mostly fit the state.
 struct Dice {
@@ -66,6 +66,10 @@ impl Dice {
             (self.of(&[1, 2]), self.number(&[0, 0, 1]), self.offset(Some(at / 2)));
         let (flag, before) = (self.random.random(), self.of(&[None, Some(at), Some(earlier)]));
         match self.random.random_range(0..49) {
+            0 if flag && state.version() > 3 => Command::ReadClocks(TimeMark {
+                offset: earlier,
+                unix_ms: self.offset(Some(at << 9)),
+            }),
             0 => alive(id, Some(TimeMark { offset: earlier, unix_ms: self.offset(Some(at << 9)) })),
             1 => Command::Gone { id, alive_at: before },
             2..6 => create("t", self.number(&[1, 2]), words),

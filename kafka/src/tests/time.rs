@@ -114,3 +114,32 @@ fn the_clock_never_calls_an_entry_older_than_it_is_and_keeps_few_rows() {
     machine.state.tables().into_iter().for_each(|table| table.take_changes(&mut rows, usize::MAX));
     assert!(rows.iter().filter(|(_, value)| value.is_some()).count() < 500);
 }
+
+/// The offset before which entries are ten hours old. `times` has the hours of the entries at the
+/// offsets 1, 2, 3 and so on, each of which is both a time mark and a reading.
+fn ten_hours_old(times: &[u64]) -> u64 {
+    let mut machine = Machine::new();
+    machine.at = 10_000;
+    for (offset, hour) in (1..).zip(times) {
+        let time = TimeMark { offset, unix_ms: hour * HOUR_MS };
+        machine.all([alive(1, Some(time)), Command::ReadClocks(time)]);
+    }
+    machine.state.clock.older_than(10 * HOUR_MS)
+}
+
+#[test]
+fn entries_age_by_the_readings_after_the_clocks_were_ahead() {
+    assert_eq!(ten_hours_old(&[100, 9000, 101, 105, 109]), 0);
+    assert_eq!(ten_hours_old(&[100, 9000, 101, 105, 112]), 3);
+    assert_eq!(ten_hours_old(&[100, 9000, 101, 105, 116]), 4);
+    assert_eq!(ten_hours_old(&[100, 9000, 101, 5000, 105, 116]), 5, "they were ahead twice");
+    assert_eq!(ten_hours_old(&[100, 9000, 101, 9001, 9012]), 4, "they have reached the marks");
+}
+
+#[test]
+fn readings_of_clocks_that_were_behind_make_no_entry_old() {
+    assert_eq!(ten_hours_old(&[100, 200, 3]), 0);
+    assert_eq!(ten_hours_old(&[100, 200, 3, 150]), 1);
+    assert_eq!(ten_hours_old(&[100, 200, 3, 201]), 1);
+    assert_eq!(ten_hours_old(&[9000, 200, 3, 201]), 0);
+}
