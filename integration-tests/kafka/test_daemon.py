@@ -140,7 +140,7 @@ class QuickCommands(Case):
         self.assertIn(offset, range(before, self.end()))
         self.assert_audited(what, offset)
 
-    def test_lag_counts_a_partition_from_its_first_commit_on(self):
+    def test_lag_is_unknown_until_a_partition_has_its_first_commit(self):
         self.user.create("jobs", 2)
         records = [[0, "k", "done"], *[[1, "k", "waits"]] * 7]
         clients.Confluent(self.cluster.bootstrap).write("jobs", records)
@@ -148,7 +148,8 @@ class QuickCommands(Case):
         with self.user.consumer("workers") as member:
             member.subscribe(["jobs"])
             self.assertEqual((first := member.poll(SECONDS)).partition(), 1)
-            self.assertEqual(self.listed("groups")["workers"]["lag"], {"jobs": 0})
+            self.assertEqual(self.listed("groups")["workers"]["lag"], {"jobs": None})
+            self.assertTrue(self.cluster.loglog("groups", "list").stdout.endswith(" unknown\n"))
             member.commit(first, asynchronous=False)
         self.assertEqual(self.listed("groups")["workers"]["lag"], {"jobs": 6})
         lag = metrics(self.cluster)['loglog_kafka_group_lag{group="workers",topic="jobs"}']

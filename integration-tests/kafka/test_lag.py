@@ -47,7 +47,7 @@ class QuickLag(Case):
         with self.user.consumer("fresh") as consumer:
             consumer.subscribe(["history"], on_assign=lambda it, _: it.assign([]))
             until("its join", lambda: consumer.poll(0.1) or "fresh" in self.backlogs())
-            self.assertEqual(self.backlogs(), {**expected, "fresh": ({"history": 0}, {})})
+            self.assertEqual(self.backlogs(), {**expected, "fresh": ({"history": None}, {})})
 
         ask(self.gateway, "checkpoint")
         self.node.stop(signal.SIGTERM)

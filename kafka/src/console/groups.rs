@@ -6,6 +6,7 @@ use std::str::FromStr;
 use loglog_ingress::console::{Answer, Refused};
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::cuts::{self, Moment};
@@ -13,7 +14,7 @@ use super::{Asked, Found, no_topic};
 use crate::requests::list_offsets::offset_at;
 use crate::state::command::{ByTopic, Command, Membership, Position};
 use crate::state::group::Group;
-use crate::store::lag;
+use crate::store::lag::{self, Filled};
 use crate::store::replica::Replica;
 use crate::store::reports::{self, Place};
 
@@ -55,9 +56,10 @@ pub(super) async fn list(asked: &Asked<'_>) -> Answer {
     if !own.is_limited() {
         asked.question.caller.may(Right::Describe)?;
     }
+    let filled = Mutex::new(Filled::default());
     let report = |replica: &Replica, name: &str, group: &Group| {
         own.has(Right::Describe, Kind::Group, name).then(|| {
-            let readings = lag::readings(replica, name, group);
+            let readings = lag::readings(replica, name, group, &mut filled.lock());
             (reports::group(own, name, group, &readings), readings.work)
         })
     };
@@ -71,7 +73,8 @@ fn no_group(name: &str) -> Refused {
 pub(super) fn describe(asked: &Asked<'_>) -> Found {
     let (name, replica) = (permitted_name(asked, Right::Describe)?, asked.gateway.replica());
     let group = replica.state.groups.get(&name).ok_or_else(|| no_group(&name))?;
-    let (own, readings) = (asked.permissions(), lag::readings(&replica, &name, group));
+    let (own, readings) =
+        (asked.permissions(), lag::readings(&replica, &name, group, &mut Filled::default()));
     let mut described = json!(reports::group(own, &name, group, &readings));
     described["positions"] = json!(reports::places(&replica, own, &name, &readings));
     let members = group

@@ -38,7 +38,8 @@ pub(crate) async fn check(service: &Service, may_know: bool) -> Result<Health, S
     let mut troubles = [gateway.troubles(), service.port.gate.troubles()].concat();
     troubles.extend(clock_ahead(&gateway).await);
     let (survey, replica) = (service.metrics.last_survey(), gateway.replica());
-    let lag = survey.lag_max.map(|lag| format!(", largest lag {lag}")).unwrap_or_default();
+    let known = if survey.has_unknown_lag { "known " } else { "" };
+    let lag = survey.lag_max.map(|lag| format!(", largest {known}lag {lag}")).unwrap_or_default();
     troubles.extend(shared_addresses(&replica.state.brokers));
     troubles.extend(loss(&survey, may_know));
     troubles.extend(survey.tiered.as_deref().and_then(|it| missing_tier(&gateway, it, may_know)));

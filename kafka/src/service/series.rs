@@ -97,10 +97,18 @@ fn add_groups(out: &mut Text, survey: &Survey, seen: &Permissions) {
     }
     let shown = survey.backlogs.iter().filter(|it| sees(&it.group) && seen.sees_topic(&it.topic));
     let shown: Vec<_> = shown.collect();
-    let help = "Records behind the offsets that a group has committed, in a topic that it reads";
+    let help = "Records behind the offsets that a group has committed, in a topic that it reads. \
+                It leaves out loglog_kafka_group_lag_unknown_partitions, and is absent if the \
+                group has committed nothing there";
     out.family("group_lag", "gauge", help);
-    for it in &shown {
+    for it in shown.iter().filter(|it| it.backlog.committed > 0 || it.backlog.unknown == 0) {
         out.sample(&[("group", &it.group), ("topic", &it.topic)], it.backlog.lag);
+    }
+    let help = "Partitions in which a group's lag is unknown, since they have records and no \
+                commit, with the labels of loglog_kafka_group_lag";
+    out.family("group_lag_unknown_partitions", "gauge", help);
+    for it in shown.iter().filter(|it| it.backlog.unknown > 0) {
+        out.sample(&[("group", &it.group), ("topic", &it.topic)], it.backlog.unknown);
     }
     let help = "Records that were deleted before a group had committed them, with the labels of \
                 loglog_kafka_group_lag";

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use crate::gateway::Gateway;
 use crate::limits::LAG_SERIES_MAX;
 use crate::service::Service;
-use crate::store::lag::{self, Backlog};
+use crate::store::lag::{self, Backlog, Filled};
 use crate::store::reports::Totals;
 use crate::store::slices::{self, Walk};
 
@@ -34,6 +34,8 @@ pub(crate) struct Survey {
     pub(crate) backlogs_omitted: usize,
     /// Of one group in all its topics. `None` if there is no group.
     pub(crate) lag_max: Option<u64>,
+    /// Whether the lag of some group is unknown in a partition.
+    pub(crate) has_unknown_lag: bool,
     /// How many it has taken.
     pub(crate) slices: u32,
 }
@@ -48,6 +50,7 @@ pub(crate) struct GroupBacklog {
 struct Draft {
     topics: Walk,
     groups: Walk,
+    filled: Filled,
     found: Survey,
 }
 
@@ -73,7 +76,8 @@ impl Survey {
     }
 
     fn keep_worst(&mut self) {
-        let rank = |it: &GroupBacklog| Reverse((it.backlog.lost > 0, it.backlog.lag));
+        let rank =
+            |it: &GroupBacklog| Reverse((it.backlog.lost > 0, it.backlog.lag, it.backlog.unknown));
         self.backlogs.sort_by_key(rank);
         self.backlogs_omitted += self.backlogs.len().saturating_sub(LAG_SERIES_MAX);
         self.backlogs.truncate(LAG_SERIES_MAX);
@@ -91,7 +95,7 @@ impl Draft {
         // With an archive, the records that are beyond the nodes' retention leave the disks.
         let outgrows_keep = gateway.cleaner.report().has_retention && !gateway.log.has_archive();
         let replica = &*gateway.replica();
-        let Self { topics, groups, found } = self;
+        let Self { topics, groups, filled, found } = self;
         found.slices += 1;
         topics.step(replica.state.topics.all(), |name, topic| {
             let totals = Totals::of(replica, topic, archived_before);
@@ -102,15 +106,17 @@ impl Draft {
                 found.unlimited.push(name.to_owned());
             }
             found.topics.push((name.to_owned(), totals));
-            Some(totals.work)
+            Some(totals.work + filled.count(replica, topic).1)
         });
         if !topics.has_ended() {
             return;
         }
         groups.step(replica.state.groups.all(), |name, group| {
-            let (readings, name) = (lag::readings(replica, name, group), Arc::<str>::from(name));
+            let (readings, name) =
+                (lag::readings(replica, name, group, filled), Arc::<str>::from(name));
             let read = || readings.by_topic.iter().filter_map(|(topic, it)| Some((topic, (*it)?)));
             found.lag_max = found.lag_max.max(Some(read().map(|(_, it)| it.lag).sum()));
+            found.has_unknown_lag |= read().any(|(_, it)| it.unknown > 0);
             found.backlogs.extend(read().map(|(topic, backlog)| GroupBacklog {
                 group: Arc::clone(&name),
                 topic: (*topic).to_owned(),

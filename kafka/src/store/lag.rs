@@ -1,20 +1,45 @@
 //! What a group has not read: only records, in the topics that it reads, behind its commits.
 //!
-//! A partition without a commit has no lag, since only the consumer knows where it has begun.
+//! The lag in a partition with records and without a commit is unknown, since only the consumer
+//! knows where it has begun.
 
 use std::collections::BTreeMap;
 
 use crate::state::group::Group;
-use crate::state::topics::PartitionId;
+use crate::state::topics::{PartitionId, Topic};
 use crate::store::replica::Replica;
 
-/// Numbers of records.
+/// What a group has left to read in a partition, or in all of a topic.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Backlog {
-    /// The group can still read them.
+    /// The records behind its commits that the group can still read.
     pub(crate) lag: u64,
-    /// They were deleted before the group had committed them.
+    /// The records that were deleted before the group had committed them.
     pub(crate) lost: u64,
+    /// The partitions in which the group has committed a position.
+    pub(crate) committed: u64,
+    /// The partitions that have records and no commit. `lag` leaves them out.
+    pub(crate) unknown: u64,
+}
+
+/// How many partitions of each topic have records. A pass over many groups counts these only once.
+#[derive(Default)]
+pub(crate) struct Filled(BTreeMap<u64, u64>);
+
+impl Filled {
+    /// Returns that number, and the partitions that were looked at.
+    pub(crate) fn count(&mut self, replica: &Replica, topic: &Topic) -> (u64, usize) {
+        let mut work = 0;
+        let count = self.0.entry(topic.id).or_insert_with(|| {
+            work = topic.partitions.unsigned_abs() as usize;
+            topic.partition_ids().filter(|id| has_records(replica, *id)).count() as u64
+        });
+        (*count, work)
+    }
+}
+
+fn has_records(replica: &Replica, id: PartitionId) -> bool {
+    replica.offsets_of(id).is_some_and(|held| replica.state.blanks.records_in(id, held) > 0)
 }
 
 pub(crate) struct Readings<'a> {
@@ -27,36 +52,63 @@ pub(crate) struct Readings<'a> {
 
 impl Backlog {
     /// Clients commit -1 to say that they have no position.
-    pub(crate) fn of(replica: &Replica, id: PartitionId, committed: i64) -> Self {
-        let Some(held) = replica.offsets_of(id).filter(|_| committed >= 0) else {
-            return Self::default();
+    pub(crate) fn of(replica: &Replica, id: PartitionId, committed: Option<i64>) -> Self {
+        let (Some(held), Some(committed @ 0..)) = (replica.offsets_of(id), committed) else {
+            return Self { unknown: has_records(replica, id).into(), ..Self::default() };
         };
         let records_in = |offsets| replica.state.blanks.records_in(id, offsets);
         Self {
             lag: records_in(committed.max(held.start)..held.end),
             lost: records_in(committed..held.start),
+            committed: 1,
+            unknown: 0,
         }
+    }
+
+    /// `None` unless the lag is known in all partitions.
+    pub(crate) fn whole_lag(self) -> Option<u64> {
+        (self.unknown == 0).then_some(self.lag)
     }
 }
 
 /// Its cost follows the group's offsets and subscriptions, and not the partitions of its topics.
-pub(crate) fn readings<'a>(replica: &'a Replica, name: &str, group: &'a Group) -> Readings<'a> {
+pub(crate) fn readings<'a>(
+    replica: &'a Replica,
+    name: &str,
+    group: &'a Group,
+    filled: &mut Filled,
+) -> Readings<'a> {
     let state = &replica.state;
     let subscribed = group.subscribed_topics().unwrap_or_default();
     let commits: Vec<_> = state.offsets.commits_of(name).collect();
-    let work = commits.len() + group.roster().count() * subscribed.len().max(1);
-    let existing = subscribed.iter().filter(|it| state.topics.all().contains_key(**it));
-    let mut by_topic: BTreeMap<_, _> = existing.map(|it| (*it, Some(Backlog::default()))).collect();
+    let mut work = commits.len() + group.roster().count() * subscribed.len().max(1);
+    let mut without_commits = |topic: &str| {
+        let (unknown, looked_at) = filled.count(replica, state.topics.all().get(topic)?);
+        work += looked_at;
+        Some(Backlog { unknown, ..Backlog::default() })
+    };
+    let existing = subscribed.iter().filter_map(|it| Some((*it, Some(without_commits(it)?))));
+    let mut by_topic: BTreeMap<_, _> = existing.collect();
     for commits in commits.chunk_by(|one, next| one.id.topic == next.id.topic) {
         let Some(topic) = state.topics.name_of(commits[0].id.topic) else { continue };
         let is_read = match subscribed.is_empty() {
             true => commits.iter().any(|it| !it.is_left),
             false => subscribed.contains(topic),
         };
-        let each = commits.iter().map(|it| Backlog::of(replica, it.id, it.offset));
-        let add =
-            |sum: Backlog, it: Backlog| Backlog { lag: sum.lag + it.lag, lost: sum.lost + it.lost };
-        by_topic.insert(topic, is_read.then(|| each.fold(Backlog::default(), add)));
+        let mut backlog = is_read.then(|| without_commits(topic)).flatten();
+        if let Some(sum) = &mut backlog {
+            for commit in commits.iter().filter(|it| it.offset >= 0) {
+                let one = Backlog::of(replica, commit.id, Some(commit.offset));
+                sum.lag += one.lag;
+                sum.lost += one.lost;
+                sum.committed += one.committed;
+                // The topic may have been counted in an earlier slice.
+                sum.unknown = sum.unknown.saturating_sub(has_records(replica, commit.id).into());
+            }
+            let partitions = state.topics.all()[topic].partitions.unsigned_abs();
+            sum.unknown = sum.unknown.min(u64::from(partitions).saturating_sub(sum.committed));
+        }
+        by_topic.insert(topic, backlog);
     }
     Readings { by_topic, work }
 }

@@ -66,12 +66,24 @@ pub(crate) struct GroupReport {
     pub(crate) state: String,
     /// The number of its members.
     pub(crate) members: usize,
-    /// By the topics that it reads: the records behind the committed offsets.
-    pub(crate) lag: BTreeMap<String, u64>,
+    /// By the topics that it reads: the records behind the committed offsets, or `None` if some
+    /// partition has records and no commit.
+    pub(crate) lag: BTreeMap<String, Option<u64>>,
+    /// By the topics whose lag is `None`: what is known of it.
+    pub(crate) lag_unknown: BTreeMap<String, UnknownLag>,
     /// By topic: the records that were deleted before the group had committed them.
     pub(crate) lost: BTreeMap<String, u64>,
     /// The topics in which it has offsets, and which it no longer reads.
     pub(crate) left: Vec<String>,
+}
+
+/// What is known of a lag if the group has not committed in all partitions with records.
+#[derive(Debug, Serialize)]
+pub(crate) struct UnknownLag {
+    /// The lag in the partitions with a commit.
+    at_least: u64,
+    /// The number of partitions with records and without a commit.
+    partitions: u64,
 }
 
 /// Where a group stands in a partition.
@@ -84,7 +96,7 @@ pub(crate) struct Place {
     pub(crate) committed: Option<i64>,
     pub(crate) start: i64,
     pub(crate) end: i64,
-    lag: u64,
+    lag: Option<u64>,
     lost: u64,
 }
 
@@ -98,7 +110,7 @@ impl Place {
     ) -> Option<Self> {
         let Range { start, end } = replica.offsets_of(id)?;
         let (topic, partition) = (topic.to_owned(), id.index);
-        Some(Self { id, topic, partition, committed, start, end, lag: 0, lost: 0 })
+        Some(Self { id, topic, partition, committed, start, end, lag: Some(0), lost: 0 })
     }
 }
 
@@ -178,12 +190,9 @@ pub(crate) fn places(
     for (topic, backlog) in readings.by_topic.iter().filter(|(it, _)| seen.sees_topic(it)) {
         for id in state.topics.get(topic).into_iter().flat_map(Topic::partition_ids) {
             let committed = committed.get(&id).map(|it| it.offset);
-            let Backlog { lag, lost } = match committed.filter(|_| backlog.is_some()) {
-                Some(offset) => Backlog::of(replica, id, offset),
-                None => Backlog::default(),
-            };
+            let own = backlog.map(|_| Backlog::of(replica, id, committed)).unwrap_or_default();
             let place = Place::new(replica, topic, id, committed);
-            places.extend(place.map(|it| Place { lag, lost, ..it }));
+            places.extend(place.map(|it| Place { lag: own.whole_lag(), lost: own.lost, ..it }));
         }
     }
     places.sort_by_key(|it| it.id);
@@ -197,14 +206,19 @@ pub(crate) fn group(
     readings: &Readings<'_>,
 ) -> GroupReport {
     let (mut lag, mut lost, mut left) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    let mut lag_unknown = BTreeMap::new();
     for (&topic, backlog) in readings.by_topic.iter().filter(|(it, _)| seen.sees_topic(it)) {
         let Some(backlog) = backlog else {
             left.push(topic.to_owned());
             continue;
         };
-        lag.insert(topic.to_owned(), backlog.lag);
+        lag.insert(topic.to_owned(), backlog.whole_lag());
+        if backlog.unknown > 0 {
+            let unknown = UnknownLag { at_least: backlog.lag, partitions: backlog.unknown };
+            lag_unknown.insert(topic.to_owned(), unknown);
+        }
         lost.extend((backlog.lost > 0).then(|| (topic.to_owned(), backlog.lost)));
     }
     let (state, members) = (group.phase().kafka_name().to_owned(), group.roster().count());
-    GroupReport { name: name.to_owned(), state, members, lag, lost, left }
+    GroupReport { name: name.to_owned(), state, members, lag, lag_unknown, lost, left }
 }

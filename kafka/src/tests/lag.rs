@@ -1,5 +1,6 @@
 //! What counts as a group's lag and loss, and how its offsets in a topic are deleted.
 
+use loglog_ingress::console::Console as _;
 use loglog_ingress::rights::Rights;
 use serde_json::{Value, json};
 
@@ -29,7 +30,7 @@ fn report(machine: &mut Machine) -> Value {
     let mut replica = Replica::load(&store.view().unwrap()).unwrap();
     replica.state = std::mem::take(&mut machine.state);
     let group = replica.state.groups.get("g").unwrap();
-    let readings = lag::readings(&replica, "g", group);
+    let readings = lag::readings(&replica, "g", group, &mut lag::Filled::default());
     let found = reports::group(&Rights::ALL.into(), "g", group, &readings);
     machine.state = replica.state;
     json!([found.lag, found.lost, found.left])
@@ -87,14 +88,43 @@ fn a_deleted_marker_is_no_loss_after_many_later_transactions() {
 }
 
 #[test]
-fn a_partition_without_a_commit_has_no_lag() {
-    let machine = &mut machine();
-    machine.all([records("t", 0, 500), records("t", 1, 500), join("a"), sync("a", 1)]);
+fn the_lag_is_unknown_while_a_partition_has_records_and_no_commit() {
+    let (machine, unknown) = (&mut machine(), json!([{ "t": null }, {}, []]));
+    machine.all([join("a"), sync("a", 1)]);
     assert_eq!(report(machine), json!([{ "t": 0 }, {}, []]));
+    machine.all([records("t", 0, 500)]);
+    assert_eq!(report(machine), unknown);
     machine.all([commit(who("a", 1), 498)]);
-    assert_eq!(report(machine), json!([{ "t": 2 }, {}, []]));
+    assert_eq!(report(machine), json!([{ "t": 2 }, {}, []]), "the other partition is empty");
     machine.all([commit(who("a", 1), -1)]);
-    assert_eq!(report(machine), json!([{ "t": 0 }, {}, []]));
+    assert_eq!(report(machine), unknown);
+    machine.all([commit(who("a", 1), 498), records("t", 1, 500)]);
+    assert_eq!(report(machine), unknown);
+}
+
+#[test]
+fn answers_and_metrics_say_which_part_of_a_lag_is_unknown_and_health_stays_well() {
+    let served = Served::start();
+    let commands = [create("t", 4, ""), records("t", 0, 7), records("t", 1, 9), records("t", 2, 9)];
+    commands.iter().chain(&[commit_in("t", 1)]).for_each(|it| served.append(it));
+    let group = ask(&served, "GET /group?name=g");
+    assert_eq!(group["lag_unknown"], json!({ "t": { "at_least": 6, "partitions": 2 } }));
+    let each = group["positions"].as_array().unwrap().iter().map(|it| it["lag"].as_u64());
+    assert_eq!(Vec::from_iter(each), [Some(6), None, None, Some(0)]);
+    let metric = |name: &str| {
+        let start = format!(r#"loglog_kafka_{name}{{group="g",topic="t"}} "#);
+        let text = served.service.metrics(&Rights::ALL.into());
+        text.lines().find_map(|it| it.strip_prefix(&start)?.parse::<u64>().ok())
+    };
+    let metrics = || ["group_lag", "group_lag_unknown_partitions"].map(metric);
+    assert_eq!(metrics(), [Some(6), Some(2)]);
+    until("a survey", || served.service.metrics.last_survey().groups.len() == 1);
+    let service = served.service.clone();
+    let checking = served.runtime.spawn(async move { health::check(&service, true).await });
+    let health = loglog_client::block_on(checking).unwrap().unwrap();
+    assert!(health.troubles.is_empty() && health.summary.ends_with("largest known lag 6"));
+    served.append(&commit_in("t", -1));
+    until("no lag is known", || metrics() == [None, Some(3)]);
 }
 
 #[test]

@@ -86,7 +86,7 @@ const GROUPS = [
   column("Reads", "words", (it) => topicsOf(Object.keys(it.lag))),
   column("State", "words", (it) => `${it.state}, ${counted(it.members, "member")}`),
   figure("Lost", (it) => loss(sum(it.lost))),
-  figure("Lag", (it) => count(sum(it.lag))),
+  figure("Lag", groupLag),
 ];
 const STREAMS = [
   column("Stream", "name", (it) => link({ stream: it.name }, name(it.name))),
@@ -103,7 +103,7 @@ const POSITIONS = [
   figure("Committed", (it) => count(it.committed)),
   figure("End", (it) => count(it.end)),
   figure("Lost", (it) => loss(it.lost)),
-  figure("Lag", (it) => count(it.lag)),
+  figure("Lag", (it) => (it.lag == null ? "unknown" : count(it.lag))),
 ];
 
 /** Each with the part that serves it. */
@@ -224,6 +224,18 @@ function positions(group) {
   }
   refresh();
   return { element: make("div", {}, note, make("div", { class: "wide rows" }, rows)), refresh };
+}
+
+/**
+ * The lag in a partition without a commit is unknown, so a sum says that it leaves some out.
+ * @param {{ lag: Record<string, ?number>, lag_unknown: Record<string, { at_least: number }> }} it
+ * @returns {string}
+ */
+function groupLag({ lag, lag_unknown: unknown }) {
+  const parts = Object.entries(lag).map(([topic, it]) => it ?? unknown[topic].at_least);
+  const known = parts.reduce((all, it) => all + it, 0);
+  if (!Object.keys(unknown).length) return count(known);
+  return known ? `${count(known)} + unknown` : "unknown";
 }
 
 /** @type {(topics: string[]) => Element} */

@@ -145,15 +145,13 @@ pub fn list(groups: &Value) -> String {
     for group in rows(groups) {
         let (about, before) = (["name", "state", "members"].map(|it| cell(&group[it])), all.len());
         for (topic, lag) in pairs(&group["lag"]) {
+            let lag = match (lag.as_u64(), number(&group["lag_unknown"][topic]["at_least"])) {
+                (Some(lag), _) => grouped(lag),
+                (None, 0) => "unknown".to_owned(),
+                (None, known) => format!("{} + unknown", grouped(known)),
+            };
             let lost = group["lost"][topic].as_u64().map(grouped);
-            all.push(
-                about
-                    .iter()
-                    .cloned()
-                    .chain([quoted(topic), grouped(number(lag))])
-                    .chain(lost)
-                    .collect(),
-            );
+            all.push(about.iter().cloned().chain([quoted(topic), lag]).chain(lost).collect());
         }
         if all.len() == before {
             all.push(about.to_vec());
@@ -166,6 +164,10 @@ fn describe(group: &Value) -> String {
     let mut about = vec![("group", cell(&group["name"])), ("state", cell(&group["state"]))];
     let left: Vec<_> = rows(&group["left"]).map(cell).collect();
     about.extend((!left.is_empty()).then(|| ("has left", left.join(", "))));
+    for (topic, unknown) in pairs(&group["lag_unknown"]) {
+        let partitions = counted(number(&unknown["partitions"]), "partition", "partitions");
+        about.push(("lag unknown", format!("no commit in {partitions} of {}", quoted(topic))));
+    }
     let about = facts(&about);
     let positions =
         fields(&group["positions"], &["topic", "partition", "committed", "end", "lag", "lost"]);
