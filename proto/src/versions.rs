@@ -56,7 +56,7 @@ pub const GAPS_IN_ARCHIVES: u32 = 5;
 /// The level from which on leaders also seal behind the cluster's own entries.
 pub const LATE_SEALS: u32 = 4;
 
-/// The level from which on leaders write [clock readings](crate::marks::READING) while the log's time is ahead.
+/// The level from which on leaders write [clock readings](crate::marks::READING).
 pub const CLOCK_READINGS: u32 = 6;
 
 /// The level from which on cursors may have holds.

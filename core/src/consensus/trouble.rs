@@ -50,8 +50,9 @@ impl ConsensusStatus {
             self.wrong_clock.map(wrong_clock),
             self.is_log_ahead.then(|| {
                 let problem = "the newest time in the log is hours ahead of the clocks";
-                let cure = "set them if they are behind. If they were ahead once, entries show that \
-                    time until it comes, and expire by age only after `loglog upgrade` to level 6";
+                let cure = "set them if they are behind. If they were ahead once, entries show \
+                    that time until it comes, and expire by age only from level 6 on (`loglog \
+                    upgrade`)";
                 Trouble::warning("log_time_ahead", "log", problem, cure)
             }),
         ];

@@ -20,7 +20,7 @@ const SEARCHES_PER_AGE: u32 = 100;
 /// For large ages it is repeated this often, so that trims stay small.
 const SEARCH_INTERVAL_MAX: Duration = Duration::from_secs(600);
 
-/// While the log's time is ahead, one plan scans so many bytes at most, so that others need not wait.
+/// While the log's time is ahead, a plan scans at most this much, so trims by size wait little.
 const SCAN_MAX: Length = Length::new(256 << 20);
 /// Each plan reads so much again, and it stays in the processor's cache.
 const SCAN_READ_BYTES: usize = 64 << 10;
