@@ -128,8 +128,12 @@ impl Gate {
         certificate: &Certificate,
         file: Option<&AccessFile>,
     ) -> Option<(String, Permissions)> {
-        let name =
-            (SystemTime::now() < certificate.not_after).then(|| owner(&certificate.names))?;
+        let is_revoked =
+            self.tls.as_ref().is_some_and(|it| it.current().revokes(&certificate.serial));
+        if is_revoked || SystemTime::now() >= certificate.not_after {
+            return None;
+        }
+        let name = owner(&certificate.names);
         let listed = file.and_then(|it| it.permissions(name));
         let permissions = match (self.members.holder(&certificate.names), listed) {
             (Holder::Outsider, _) => return None,

@@ -3,7 +3,8 @@
 use loglog_ingress::permissions::{Grants, Permissions};
 use loglog_ingress::rights::{Rights, hash};
 use loglog_platform::Socket;
-use loglog_proto::certificates::{Token, is_of_a_node, member_of, owner};
+use loglog_platform::tls::Serial;
+use loglog_proto::certificates::{Token, is_of_a_node, member_of};
 use loglog_proto::error::{Code, Refusal};
 
 use super::Access;
@@ -20,8 +21,7 @@ impl Access {
         }
         if let Some(certificate) = socket.certificate() {
             let member = self.cluster.get().and_then(|it| member_of(&certificate.names, *it));
-            let client = || Who::Certificate(owner(&certificate.names).into());
-            return member.map_or_else(client, Who::Node);
+            return member.map_or_else(|| Who::client_with(certificate), Who::Node);
         }
         match socket.is_encrypted() {
             false if self.is_open() || self.tls.is_some() => Who::Plain,
@@ -57,7 +57,9 @@ impl Access {
             (_, None) if token.is_empty() => unknown("the token is empty: check its file"),
             (_, None) => unknown("this name and token are not known here"),
             (Who::Unknown, Some(holder)) => Ok(Who::Token(holder.into(), hash)),
-            (Who::Certificate(name) | Who::Token(name, _), Some(holder)) if **name == *holder => {
+            (Who::Certificate(name, _) | Who::Token(name, _), Some(holder))
+                if **name == *holder =>
+            {
                 Ok(who.clone())
             }
             (_, Some(_)) => unknown("certificate and token name two different clients"),
@@ -84,15 +86,20 @@ impl Access {
                 Some(rights.of(&who.to_string()).unwrap_or(Rights::NONE))
             }
             (Who::User(_), _) => Some(Rights::ALL),
-            (Who::Certificate(name), Some(rights)) => rights.of(name),
+            (Who::Certificate(_, serial), _) if self.is_revoked(serial) => None,
+            (Who::Certificate(name, _), Some(rights)) => rights.of(name),
             // Staging and production may share an authority.
-            (Who::Certificate(name), None) => (!is_of_a_node(name)).then_some(Rights::ALL),
+            (Who::Certificate(name, _), None) => (!is_of_a_node(name)).then_some(Rights::ALL),
             // The name may have another token by now.
             (Who::Token(name, hash), Some(rights)) if rights.has_token(name, hash) => {
                 rights.of(name)
             }
             (Who::Token(..) | Who::Unknown, _) => None,
         }
+    }
+
+    fn is_revoked(&self, serial: &Serial) -> bool {
+        self.tls.as_ref().is_some_and(|it| it.current().revokes(serial))
     }
 
     /// The same for what gateways show. A client that is not known sees nothing of it.
@@ -107,6 +114,15 @@ impl Access {
 
     /// The answer to a client that was welcome, and is not any more.
     pub(crate) fn dismissal(&self, who: &Who) -> Refusal {
+        if let Who::Certificate(_, serial) = who
+            && self.is_revoked(serial)
+        {
+            // It may have a new certificate, and show that on its next connection.
+            return Refusal::new(
+                Code::Unavailable,
+                format!("the certificate of '{who}' was revoked"),
+            );
+        }
         let is_listed = |name| self.access_file().is_some_and(|rights| rights.of(name).is_some());
         let code = match who {
             // It may have its new token, and show that on its next connection.
@@ -133,7 +149,7 @@ pub(super) fn why_unknown(who: &Who) -> String {
         Who::Unknown => "say who you are: a certificate (--tls) or a token".to_owned(),
         Who::Plain => "this port speaks TLS only: give the client its certificate (--tls)".into(),
         Who::Node(_) => format!("'{who}' is no member of this cluster"),
-        Who::Certificate(name) if is_of_a_node(name) => {
+        Who::Certificate(name, _) if is_of_a_node(name) => {
             format!("'{who}' is no member of this cluster")
         }
         Who::Token(..) => format!("the token of '{who}' is not in the node's access file"),

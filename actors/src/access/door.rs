@@ -19,7 +19,7 @@ use loglog_platform::tls::ClientAuth;
 use loglog_platform::{DetachedSocket, Listener, Socket, tls};
 use loglog_proto::RequestId;
 use loglog_proto::certificates::{
-    CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL, check_one_identity, owner,
+    CLIENT_PROTOCOL, HTTP_PROTOCOL, PEER_PROTOCOL, check_one_identity,
 };
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::peer::PeerMessage;
@@ -139,7 +139,7 @@ impl Access {
         };
         let Err(refusal) = self.check_arrival(&socket, port) else { return Some(socket) };
         if let Some(certificate) = socket.certificate() {
-            caller.who = Who::Certificate(owner(&certificate.names).into());
+            caller.who = Who::client_with(certificate);
         }
         self.audit.refused(&caller, what, &refusal.message);
         // The caller may be gone.

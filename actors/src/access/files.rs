@@ -69,6 +69,7 @@ impl Access {
         let tls = self.tls.as_ref().filter(|tls| is_forced || tls.has_changed()).map(|tls| {
             tls.reload(|new| check(new, self.member_name().as_deref()))?;
             info!(self.log, "read the certificates again");
+            self.changes.send_replace(());
             Ok(())
         });
         let rights =

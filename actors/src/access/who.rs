@@ -4,7 +4,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use loglog_ingress::rights::TokenHash;
+use loglog_platform::tls::{Certificate, Serial};
 use loglog_proto::NodeId;
+use loglog_proto::certificates::owner;
 
 /// The identity of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,7 +20,7 @@ pub(crate) enum Who {
     /// The holder of a certificate for a node of the cluster.
     Node(NodeId),
     /// The holder of a client's certificate.
-    Certificate(Arc<str>),
+    Certificate(Arc<str>, Serial),
     /// The holder of a token, by its hash.
     Token(Arc<str>, TokenHash),
     /// A client that still has to show a token.
@@ -34,12 +36,16 @@ pub(crate) struct Caller {
 }
 
 impl Who {
+    pub(super) fn client_with(certificate: &Certificate) -> Self {
+        Self::Certificate(owner(&certificate.names).into(), certificate.serial.clone())
+    }
+
     /// What proves the identity.
     pub(super) const fn proof(&self) -> &'static str {
         match self {
             Self::Anyone | Self::Plain | Self::Unknown => "nothing",
             Self::User(_) => "unix socket",
-            Self::Node(_) | Self::Certificate(_) => "certificate",
+            Self::Node(_) | Self::Certificate(..) => "certificate",
             Self::Token(..) => "token",
         }
     }
@@ -52,7 +58,7 @@ impl fmt::Display for Who {
             Self::Plain => f.write_str("anyone without TLS"),
             Self::User(id) => write!(f, "uid:{id}"),
             Self::Node(node) => write!(f, "node-{node}"),
-            Self::Certificate(name) | Self::Token(name, _) => f.write_str(name),
+            Self::Certificate(name, _) | Self::Token(name, _) => f.write_str(name),
             Self::Unknown => f.write_str("unknown"),
         }
     }

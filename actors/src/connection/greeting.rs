@@ -27,7 +27,7 @@ impl Connection {
         match (&self.caller.who, socket.certificate()) {
             (Who::Plain, _) => drop(access.plain_connections.fetch_add(1, Ordering::Relaxed)),
             // No request is refused then: the client comes back with its new certificate.
-            (Who::Certificate(_), Some(certificate)) => {
+            (Who::Certificate(..), Some(certificate)) => {
                 let left = certificate.not_after.duration_since(SystemTime::now());
                 ctx.run_later(left.unwrap_or_default(), |connection, ctx| {
                     connection.close_soon(ctx);

@@ -1,6 +1,7 @@
 //! What a certificate says of its owner.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use rustls::pki_types::{DnsName, ServerName};
@@ -12,6 +13,17 @@ pub(super) const BYTES_MAX: usize = 16 << 10;
 /// The characters of a name that a message shows: all that a common name may have.
 const NAME_CHARS_MAX: usize = 64;
 
+/// What a revocation list calls a certificate: its issuer's name and its serial number.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Serial(Arc<[u8]>);
+
+impl Serial {
+    pub(super) fn new(issuer: &X509Name<'_>, number: &[u8]) -> Self {
+        // A name in DER states its own length, so no two pairs give the same bytes.
+        Self([issuer.as_raw(), number].concat().into())
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificate {
     /// Its DNS names, in their order: at least one.
@@ -19,6 +31,7 @@ pub struct Certificate {
     /// Its IP addresses, in their order.
     pub addresses: Vec<IpAddr>,
     pub not_after: SystemTime,
+    pub serial: Serial,
     /// Whether it has the extended key usage `clientAuth` (RFC 5280 §4.2.1.12).
     pub(super) is_for_clients: bool,
 }
@@ -62,6 +75,7 @@ impl Certificate {
             names,
             addresses,
             not_after,
+            serial: Serial::new(found.issuer(), found.raw_serial()),
             is_for_clients: usage.is_some_and(|it| it.value.client_auth),
         })
     }

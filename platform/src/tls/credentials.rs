@@ -4,6 +4,7 @@
 //! Nodes, gateways and clients all read their folder here. What is taken can be used for
 //! connections, so that bad files never replace good ones.
 
+use std::collections::HashSet;
 use std::io;
 use std::ops::Deref;
 use std::path::Path;
@@ -20,7 +21,7 @@ use rustls::version::{TLS12, TLS13};
 use rustls::{CipherSuite, ClientConfig, NamedGroup, RootCertStore, ServerConfig};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use super::certificate::{Certificate, short_name, system_time};
+use super::certificate::{Certificate, Serial, short_name, system_time};
 use super::ends::Ends;
 use super::error::refused;
 use super::verifier::{Verifier, ended};
@@ -54,6 +55,7 @@ pub struct Credentials {
     /// Empty only for a web server whose callers show no certificates.
     roots: Arc<RootCertStore>,
     revoked: Vec<CertificateRevocationListDer<'static>>,
+    revoked_serials: HashSet<Serial>,
     own: Option<Arc<CertifiedKey>>,
     says: Option<Certificate>,
     ends: Ends,
@@ -135,6 +137,7 @@ impl Credentials {
         };
         let credentials = Self {
             roots: Arc::new(roots),
+            revoked_serials: revoked::serials(&revoked),
             revoked,
             ends: Ends::of(chain, authorities),
             own: own.map(Arc::new),
@@ -165,6 +168,13 @@ impl Credentials {
     #[must_use]
     pub fn has_authorities(&self) -> bool {
         !self.roots.is_empty()
+    }
+
+    /// Whether `ca.crl` names a certificate. A handshake checks that itself, so this is for
+    /// connections that are older than the list.
+    #[must_use]
+    pub fn revokes(&self, serial: &Serial) -> bool {
+        self.revoked_serials.contains(serial)
     }
 
     /// Checks the own certificate as another side with the same `ca.crt` would.

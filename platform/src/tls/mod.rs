@@ -24,7 +24,7 @@ use rustls::{ClientConnection, Connection, ServerConnection};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
-pub use certificate::{Certificate, is_host};
+pub use certificate::{Certificate, Serial, is_host};
 pub use credentials::{ClientAuth, Credentials, CredentialsDir, Oldest};
 pub use ends::{Ending, Ends};
 use records::Records;

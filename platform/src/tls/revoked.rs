@@ -1,5 +1,6 @@
 //! Chooses the revocation lists that count, and checks them before any connection depends on them.
 
+use std::collections::HashSet;
 use std::path::Path;
 
 use rustls::CertRevocationListError;
@@ -9,7 +10,7 @@ use rustls::server::VerifierBuilderError;
 use x509_parser::oid_registry::OID_X509_EXT_ISSUER_DISTRIBUTION_POINT;
 use x509_parser::prelude::{CertificateRevocationList, FromDer as _, X509Certificate};
 
-use super::certificate::short_name;
+use super::certificate::{Serial, short_name};
 use super::pem;
 use crate::watched::FileError;
 
@@ -47,6 +48,16 @@ pub(super) fn read(
         )
     });
     checked.collect()
+}
+
+/// The certificates that these lists revoke.
+pub(super) fn serials(lists: &[CertificateRevocationListDer<'_>]) -> HashSet<Serial> {
+    let mut serials = HashSet::new();
+    for (_, list) in lists.iter().flat_map(|der| CertificateRevocationList::from_der(der)) {
+        let revoked = list.iter_revoked_certificates();
+        serials.extend(revoked.map(|it| Serial::new(list.issuer(), it.raw_serial())));
+    }
+    serials
 }
 
 fn parse_all<'a>(all: &'a [CertificateDer<'_>]) -> Vec<X509Certificate<'a>> {

@@ -23,13 +23,14 @@ fn a_connection_ends_with_its_certificate() {
 }
 
 #[test]
-fn a_revoked_certificate_is_refused() {
+fn a_revoked_certificate_is_refused_and_its_connections_end() {
     let certs = Certs::new();
     let node = certs.daemon().start();
     let mut params = params(&["orders"]);
     params.serial_number = Some(42.into());
     let orders = certs.odd("orders", &params);
-    known(node.address(), &orders);
+    let (mut open, _) = known(node.address(), &orders);
+    let (mut other, _) = known(node.address(), &certs.client("reports"));
     let revoked = rcgen::RevokedCertParams {
         serial_number: 42.into(),
         revocation_time: params.not_before,
@@ -48,6 +49,8 @@ fn a_revoked_certificate_is_refused() {
     write_private(&certs.path("node-1/ca.crl"), &list);
     wait_for_record(&node, "read the certificates again");
     assert_refused(&node, &certs, &orders, "the certificate of 'orders' was revoked");
+    while open.receive().is_some() {}
+    crate::kit::bad_input::still_serves(&mut other);
 
     // The list says nothing about the cluster's next authority.
     let next = Certs::new();

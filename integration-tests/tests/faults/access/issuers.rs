@@ -128,3 +128,33 @@ fn the_command_in_a_message_converts_the_file() {
         fs::remove_dir_all(folder).unwrap();
     }
 }
+
+#[test]
+fn a_gateway_ends_the_live_read_of_a_certificate_that_is_revoked() {
+    let certs = Certs::new();
+    certs.make(&["client", "gateway", "127.0.0.1"]);
+    certs.client("thief");
+    let node = gateway::node(certs.0.path());
+    let gateway = start(certs.0.path(), node.address(), "--serve-tls gateway");
+    let thief = "--cert thief/tls.crt --key thief/tls.key";
+    assert_eq!(curl(&certs, &gateway, "/v1/stream/a", &format!("{thief} -X PUT")), "201");
+    let mut reader = Command::new("curl");
+    reader.current_dir(certs.0.path()).args(["-sN", "--noproxy", "*", "--cacert", "ca.crt"]);
+    reader.args(thief.split(' ')).arg(format!("{}/v1/stream/a?offset=-1&live=sse", gateway.url));
+    let mut reader = gateway::Process(reader.stdout(std::process::Stdio::piped()).spawn().unwrap());
+    let mut events = BufReader::new(reader.0.stdout.take().unwrap()).lines().map(Result::unwrap);
+    assert!(events.any(|it| it.contains("upToDate")));
+
+    configure_openssl(&certs);
+    shell(
+        &certs,
+        "echo 01 >crlnumber; echo 'crlnumber = crlnumber' >>ca.cnf
+         openssl ca -config ca.cnf -revoke thief/tls.crt
+         openssl ca -config ca.cnf -gencrl -out list; mv list gateway/ca.crl",
+    );
+    until("the list counts", DEADLINE, || curl(&certs, &gateway, "/metrics", thief) == "000");
+    let append = "--cert gateway/tls.crt --key gateway/tls.key -d secret \
+                  -H content-type:application/octet-stream";
+    assert_eq!(curl(&certs, &gateway, "/v1/stream/a", append), "204");
+    assert!(!events.any(|it| it == "event: data"));
+}
