@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::{ENDLESS, begin, create};
 use crate::clients::http::Question;
-use crate::clients::records::Producer;
+use crate::clients::records::{Producer, read_whole};
 use crate::clients::streams;
 use crate::daemons::KAFKA_PORT;
 use crate::model::{Checked, Lifetime, Progress, Stream, require};
@@ -123,7 +123,8 @@ pub(super) async fn archive_down(world: World) -> Checked<String> {
 }
 
 /// An endless topic exceeds `keep.bytes_max`. A restart must copy nothing, and the copies that free
-/// users' old entries must push no young ones out of the log.
+/// users' old entries must push no young ones out of the log. A topic without a limit must keep its
+/// records.
 pub(super) async fn keep(world: World) -> Checked<String> {
     const KEEP_UNITS: u64 = 16;
     let cold = world.chance("shape").random_range(24..40);
@@ -140,6 +141,9 @@ pub(super) async fn keep(world: World) -> Checked<String> {
     scene.pass(Duration::from_secs(30)).await?;
     let written = (scene.holds().await?.end - before.end).get() / UNIT;
     require!(written < 2, "wasted: a restart has written {written} units");
+    let mut customers = create(&scene, "customers", (Lifetime::Endless, 16_000), &[]).await?;
+    fill(&scene, &mut customers, 1).await?;
+    let cold = cold + 1;
 
     let mut entries = Vec::new();
     for _ in 0..4 * 4 * cold {
@@ -155,5 +159,6 @@ pub(super) async fn keep(world: World) -> Checked<String> {
     }
     let length = scene.holds().await.map(|it| (it.end - it.start).get() / UNIT)?;
     require!(length < 2 * cold + 8, "swollen: the log has {length} units for {cold} live ones");
+    read_whole(&mut scene.link("reader"), &customers.partition).await?;
     Ok(format!("the log has {length} units for {cold} live ones"))
 }
