@@ -2,6 +2,7 @@
 //! durable.
 
 use std::error::Error;
+use std::io::ErrorKind::{NotADirectory, NotFound};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
@@ -81,8 +82,15 @@ pub fn check_no_secret(url: &str) -> Result<(), ArchiveError> {
 /// The store does not tell.
 #[doc(hidden)]
 pub async fn has_archive(url: &str) -> Result<bool, ArchiveError> {
-    if folder_of(url).is_some_and(|it| !std::path::Path::new(it).is_dir()) {
-        return Ok(false);
+    if let Some(folder) = folder_of(url) {
+        match std::fs::metadata(folder) {
+            Ok(found) if found.is_dir() => {}
+            // A share that hangs or refuses this user may well have an archive.
+            Err(error) if !matches!(error.kind(), NotFound | NotADirectory) => {
+                return Err(unusable(url, &error));
+            }
+            _ => return Ok(false),
+        }
     }
     match Store::open(url)?.description().await {
         Ok(description) => Ok(description.is_some()),

@@ -54,6 +54,24 @@ fn a_node_begins_its_log_only_once_its_store_has_answered() {
 }
 
 #[test]
+fn a_node_begins_no_log_while_its_archives_folder_cannot_be_looked_at() {
+    let dir = tempfile::tempdir().unwrap();
+    let archive = dir.path().join("archive");
+    std::os::unix::fs::symlink(&archive, &archive).unwrap();
+    let admin = format!("127.0.0.1:{}", reserve_port());
+    let options = daemon(&dir).set(&format!("archive.url={}", archive.display()));
+    let options = options.set(&format!("listen.admin={admin}")).set("listen.peer=");
+    let _daemon = Background(options.command(&dir.path().join("log")).spawn().unwrap());
+    until("health tells why", DEADLINE, || {
+        std::net::TcpStream::connect(&admin).is_ok()
+            && get(&admin, "/health/ready").body.contains("new_log_waits")
+    });
+    assert!(!dir.path().join("data/meta").exists());
+    fs::remove_file(&archive).unwrap();
+    until("it is ready", DEADLINE, || get(&admin, "/health/ready").status == 200);
+}
+
+#[test]
 fn a_node_of_setup_begins_a_log_once_in_a_directory_that_is_marked_as_new() {
     let dir = Scratch::new();
     let to = dir.path("cluster");
