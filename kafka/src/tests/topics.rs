@@ -143,8 +143,26 @@ fn a_topic_keeps_what_it_has_inherited_and_gets_the_present_default_for_what_is_
     assert_eq!(retention(&topic), ("7", Source::Own));
     topic.reset(&day);
     assert_eq!(retention(&topic), ("1", Source::Inherited));
-    topic.change("retention.ms", None, &week).unwrap();
+    topic.assign("retention.ms=", &week).unwrap();
     assert_eq!((topic.retention_ms(), topic.to_string()), (Some(7), "retention.ms=7".into()));
+}
+
+#[test]
+fn a_client_that_removes_a_setting_which_the_topic_has_not_set_changes_nothing() {
+    let (week, day) = (settings("retention.ms=7"), settings("retention.ms=1"));
+    for before in [Settings::inheriting(&week), Settings::inheriting(&Settings::default())] {
+        let mut topic = before.clone();
+        topic.change("retention.ms", None, &day).unwrap();
+        assert_eq!(topic, before);
+    }
+}
+
+#[test]
+fn the_largest_retention_says_that_records_stay_for_ever() {
+    assert!(Settings::default().sets_no_retention());
+    for stated in ["retention.ms=-1", "retention.ms=9223372036854775807", "retention.bytes=1"] {
+        assert!(!settings(stated).sets_no_retention(), "{stated}");
+    }
 }
 
 /// The settings with these stored keys, which no gateway has checked.

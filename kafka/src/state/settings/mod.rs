@@ -87,20 +87,25 @@ impl Settings {
         Ok(())
     }
 
-    /// Without a `value`, the topic inherits that of the operator's `defaults`, if they have one.
+    /// Without a `value`, the operator's `defaults` take the place of the topic's own. A setting
+    /// that it has not set stays, since MirrorMaker removes all such settings at each of its rounds.
     pub(crate) fn change(&mut self, name: &str, value: Option<&str>, defaults: &Self) -> Verdict {
         match value {
             Some(value) => self.set(name, value),
-            None => find(name).map(|known| self.inherit(known.name, defaults)),
+            None => find(name).map(|known| self.remove_own(known.name, defaults)),
+        }
+    }
+
+    fn remove_own(&mut self, name: &str, defaults: &Self) {
+        if self.source(name) == Source::Own {
+            self.inherit(name, defaults);
         }
     }
 
     /// Replaces the topic's own values by the `defaults`. What it has inherited before stays.
     pub(crate) fn reset(&mut self, defaults: &Self) {
         for known in &KNOWN {
-            if self.source(known.name) == Source::Own {
-                self.inherit(known.name, defaults);
-            }
+            self.remove_own(known.name, defaults);
         }
     }
 
@@ -124,7 +129,7 @@ impl Settings {
         self.get(REPLICAS).parse().unwrap_or(1).clamp(1, REPLICAS_MAX)
     }
 
-    /// Takes `name=value`. Without a value, it brings the default back.
+    /// Takes `name=value`. Without a value, it brings the present default, also for an inherited one.
     pub(crate) fn assign(&mut self, text: &str, defaults: &Self) -> Verdict {
         let wrong = || format!("write a setting as name=value, and not as '{text:.100}'");
         let (name, value) =
@@ -136,7 +141,8 @@ impl Settings {
                     || Refusal::new(Code::InvalidConfig, "replicas must be a number from 1 on");
                 self.set_replicas(count.ok_or_else(wrong)?)
             }
-            (name, value) => self.change(name, value, defaults),
+            (name, Some(value)) => self.set(name, value),
+            (name, None) => find(name).map(|known| self.inherit(known.name, defaults)),
         }
     }
 
@@ -265,7 +271,8 @@ impl Settings {
 
     /// Whether it neither limits its records, nor says that they stay for ever.
     pub(crate) fn sets_no_retention(&self) -> bool {
-        !self.is_kept() && self.retention_ms().is_none() && self.retention_bytes().is_none()
+        let is_unset = self.source(RETENTION_MS) == Source::BuiltIn;
+        is_unset && !self.is_compacted() && self.retention_bytes().is_none()
     }
 
     /// Whether the archive's copy is enough for records that are beyond the nodes' retention.
