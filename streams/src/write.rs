@@ -194,6 +194,11 @@ impl<'a> Upload<'a> {
             action => matches!(action, Action::Create(_)),
         };
         let is_produced = matches!(&command.action, Action::Append(it) if it.producer.is_some());
+        let is_nameless = subject.as_ref().is_some_and(|it| it.user.is_none());
+        if is_produced && is_nameless && permit.check_listed().is_err() {
+            // All such tokens would share their producers, and drop each other's messages.
+            return Err(Failure::bad("Producer-Id needs a token that names its user in `sub`"));
+        }
         if is_produced && subject.is_some() && !gateway.store.has_subjects() {
             // Another gateway may have taken the first attempt after the switch, under its subject.
             gateway.catch_up().await?;

@@ -37,6 +37,7 @@ fn each_subject_has_its_own_producers_and_only_listed_clients_fence_each_other()
     assert_eq!([post(&namesake, 0, 1, "6"), post(&blue, 0, 1, "7")], [200; 2]);
     assert_eq!([post(&green, 1, 0, "8"), post(&blue, 0, 2, "-1")], [200, 403]);
     assert_eq!([post(&namesake, 0, 2, "9"), post(&anna, 0, 1, "-1")], [200, 403]);
+    assert_eq!(post(&signed(Value::Null), 0, 0, "-1"), 400);
     assert_eq!(gateway.ask("GET", "room", &blue, "").body, "[0,1,2,3,4,5,6,7,8,9]");
 }
 
