@@ -2,8 +2,8 @@
 //! durable.
 
 use std::error::Error;
-use std::io::ErrorKind::{NotADirectory, NotFound};
 use std::io;
+use std::io::ErrorKind::{NotADirectory, NotFound};
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::sync::{Arc, OnceLock};
