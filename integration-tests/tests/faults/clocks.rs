@@ -1,18 +1,18 @@
 //! Clocks that are wrong, differ, and jump: the log does not look at them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::{Duration, Instant, SystemTime};
 
 use loglog::{Client, block_on};
 use loglog_integration_tests::checker::Enough;
-use loglog_integration_tests::loop_fs::has;
 use loglog_integration_tests::{Cluster, Layout, Load, LoadOptions, until};
 use loglog_proto::NodeId;
 use loglog_proto::manage::Change;
 use serde_json::Value;
 
 use crate::kit::LOGLOGD;
+use crate::kit::clocks::preload;
 use crate::kit::cluster::same_logs;
 
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -20,26 +20,6 @@ const DEADLINE: Duration = Duration::from_secs(60);
 const AHEAD: &str = "+400d";
 /// As far the other way.
 const BEHIND: &str = "-400d";
-
-/// What makes a process read `FAKETIME`'s clock. [`None`], with a word why, if that
-/// is not installed.
-pub(crate) fn preload() -> Option<BTreeMap<String, String>> {
-    if !has("faketime") {
-        println!("skipped: needs `faketime`, which is not installed");
-        return None;
-    }
-    let output =
-        Command::new("faketime").args(["-f", "+0", "env"]).output().expect("faketime runs").stdout;
-    let output = String::from_utf8(output).expect("names");
-    let library =
-        output.lines().find_map(|it| it.strip_prefix("LD_PRELOAD=")).expect("it preloads");
-    // No kernel lets the monotonic clock jump.
-    let names = ["FAKETIME_DONT_FAKE_MONOTONIC", "DONT_FAKE_MONOTONIC", "FAKETIME_NO_CACHE"];
-    let mut environment: BTreeMap<_, _> =
-        names.iter().map(|it| ((*it).to_owned(), "1".to_owned())).collect();
-    environment.insert("LD_PRELOAD".to_owned(), library.to_owned());
-    Some(environment)
-}
 
 /// The year of a node's last record.
 fn year(cluster: &Cluster, id: u32) -> i32 {

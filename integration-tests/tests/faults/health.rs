@@ -44,7 +44,7 @@ fn nodes_with_a_wrong_clock_or_without_the_others_say_so_everywhere() {
     let mut layout = Layout::new(program(), 3);
     let clock = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&clock, "-3600").unwrap();
-    let preload = crate::clocks::preload();
+    let preload = crate::kit::clocks::preload();
     let is_wrong = preload.is_some();
     if let Some(mut environment) = preload {
         let path = clock.path().to_str().unwrap().to_owned();

@@ -86,7 +86,7 @@ fn wrong_clocks_and_long_chains_are_accepted_and_huge_certificates_are_not() {
     let orders = certs.folder("orders", &chain.concat(), &key);
     printed(&run(loglog_as(node.address(), &orders).arg("append")));
 
-    if let Some(faketime) = crate::clocks::preload() {
+    if let Some(faketime) = crate::kit::clocks::preload() {
         for offset in ["-10m", "+10m"] {
             let mut command = loglog_as(node.address(), &certs.client("reports"));
             printed(&run(command.envs(&faketime).env("FAKETIME", offset).arg("end")));
