@@ -21,6 +21,10 @@ pub const VALID: Duration = Duration::from_secs(60);
 /// From this distance on, a time in the log is ahead of the clocks. Less has passed soon.
 pub const AHEAD_MIN: Duration = Duration::from_hours(1);
 
+/// The start of 2025. A clock that says less was reset, so nobody writes a reading of it: entries
+/// would look decades old as soon as that clock is set to any time before the newest mark.
+pub const READING_MIN: Duration = Duration::from_secs(1_735_689_600);
+
 /// The first byte of a clock reading, which has the layout of [`TIME`]. Unlike a mark it may fall.
 pub const READING: u8 = 7;
 /// The first byte of a control entry that tells the time. Milliseconds since 1970 follow, as a u64.

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use loglog_proto::Offset;
 use loglog_proto::entry::Kind;
-use loglog_proto::marks::{MARK_EVERY, VALID, reading_of, told_by};
+use loglog_proto::marks::{MARK_EVERY, READING_MIN, VALID, reading_of, told_by};
 use loglog_proto::seal::{clients_end, is_seal};
 
 /// The newest time in the log, and the newest seal.
@@ -71,7 +71,7 @@ impl Times {
 
     /// Whether a clock reading has to stand before the next append, although no mark is due.
     pub(crate) fn is_reading_due(&self, clock: Duration) -> bool {
-        clock.abs_diff(self.last) >= VALID
+        clock >= READING_MIN && clock.abs_diff(self.last) >= VALID
     }
 }
 

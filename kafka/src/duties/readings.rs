@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use loglog_proto::marks::READING_MIN;
 use tokio::time::timeout;
 
 use crate::error::Verdict;
@@ -23,6 +24,7 @@ pub(crate) async fn append_if_due(gateway: &Gateway) -> Verdict {
     let is_due = |unix_ms: &u64| {
         let clock = &gateway.replica().state.clock;
         (members.log_ahead_ms.is_some() || clock.has_readings())
+            && Duration::from_millis(*unix_ms) >= READING_MIN
             && clock.era_of_reading(*unix_ms).is_some()
     };
     if let Some(unix_ms) = members.clock_ms.filter(is_due) {

@@ -125,11 +125,21 @@ fn clock_readings_follow_a_mark_that_is_ahead_from_level_6_on() {
     for (level, expected) in [(5, ["d", "d", "d", "|t"]), (6, ["rd", "d", "rd", "|tr"])] {
         let shell = &mut shell(level);
         shell.consensus.local.settings.seal_interval = None;
-        shell.now.unix_ms += 9_000_000;
+        shell.now.unix_ms = 1_800_009_000_000;
         assert_eq!(append(shell, 0), "td");
         shell.now.unix_ms -= 9_000_000;
         let [first, second, third] = [0, 59, 1].map(|seconds| append(shell, seconds));
         shell.consensus.local.settings.seal_interval = Some(Duration::from_secs(100));
         assert_eq!([first, second, third, after(shell, 100)], expected);
     }
+}
+
+#[test]
+fn a_clock_that_was_reset_to_1970_gets_no_reading() {
+    let shell = &mut shell(6);
+    shell.consensus.local.settings.seal_interval = None;
+    shell.now.unix_ms = 1_800_000_000_000;
+    assert_eq!(append(shell, 0), "td");
+    shell.now.unix_ms = 5000;
+    assert_eq!([0, 120].map(|seconds| append(shell, seconds)), ["d", "d"]);
 }
