@@ -77,12 +77,16 @@ impl Appender {
 
 impl Gateway {
     /// Whether the command must pass although the nodes may take no other. It names the state that
-    /// it changes, so it needs no tenure.
+    /// it changes, or states a fact, so it needs no tenure.
     pub(crate) fn is_urgent(&self, command: &Command) -> bool {
-        use Command::{DeleteRecords, DeleteTopic, PurgeTopics, SetConfig};
+        use Command::{DeleteRecords, DeleteTopic, PurgeTopics, ReadClocks, SetConfig};
         matches!(
             command,
-            DeleteTopic { .. } | PurgeTopics(_) | DeleteRecords { .. } | SetConfig { .. }
+            DeleteTopic { .. }
+                | PurgeTopics(_)
+                | DeleteRecords { .. }
+                | SetConfig { .. }
+                | ReadClocks(_)
         ) && self.is_full()
     }
 
