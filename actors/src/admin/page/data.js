@@ -217,7 +217,8 @@ function positions(group) {
     isAsking = false;
     const all = answer.positions ?? [];
     const isCut = all.length > POSITIONS_MAX;
-    const shown = isCut ? all.sort((a, b) => b.lag - a.lag).slice(0, POSITIONS_MAX) : all;
+    const lag = (it) => it.lag ?? Number.MAX_SAFE_INTEGER;
+    const shown = isCut ? all.sort((a, b) => lag(b) - lag(a)).slice(0, POSITIONS_MAX) : all;
     const cut = `The ${POSITIONS_MAX} of its ${count(all.length)} partitions that lag most.`;
     say(note, answer.error?.message ?? (isCut ? cut : all.length ? "" : "It has no offsets."));
     fillTable(rows, POSITIONS, shown, (it) => `${it.topic} ${it.partition}`);
