@@ -83,12 +83,24 @@ class QuickErasure(Erasure):
             self.assertEqual(gateway.http(f"/{kind}/purge?until=1", "POST"), (200, "[]\n"))
             self.cluster.loglog(kind, "undelete", "secret")
 
+    def test_a_start_finishes_an_erasure_that_was_interrupted(self) -> None:
+        self.restart_all()
+        for part in self.gateway, self.web:
+            part.data.with_suffix(".old").mkdir()
+            (part.data / "erasing").touch()
+        self.restart_all()
+        for part in self.gateway, self.web:
+            until("the erasure", lambda it=part: not (it.data / "erasing").exists())
+            self.assertFalse(part.data.with_suffix(".old").exists())
+        self.assertEqual(self.user.read("kept"), {0: "a kept record"})
+        self.assertEqual(self.web.http("/v1/stream/kept"), (200, "a kept chunk"))
+
     def test_clean_erases_the_files_of_all_running_gateways_and_names_the_rest(self) -> None:
         self.restart_all()
         for part in self.gateway, self.web:
             shutil.copytree(part.data, part.data.with_suffix(".old"))
         web = self.separate[1]
-        shutil.copy(web.data / "streams-1.redb", web.data / "streams-before-switch.redb")
+        (kept := web.data / "streams-before-switch.redb").write_text("the only copy of a stream")
         # What lies beside a separate gateway's folder is the operator's.
         shutil.copytree(web.data, web.data.with_suffix(".old"))
         killed = self.cluster.add_http_gateway().start().ready()
@@ -102,6 +114,7 @@ class QuickErasure(Erasure):
         done = self.cluster.loglog("topics", "clean", "--yes", "--json", timeout=240)
         left = self.having(b"a secret") - {killed.data.name}
         self.assertEqual(left, {"archive", "streams-2.old"})
+        self.assertTrue(kept.exists())
         gateway, archive = json.loads(done.stdout)["kept_by"]
         self.assertRegex(gateway, "HTTP gateway .* does not report")
         self.assertIn(str(self.cluster.folder / "archive"), archive)

@@ -36,6 +36,10 @@ impl Tenant for Gateway {
         self.store.switched(|it| it.head.oldest_read_since(at))
     }
 
+    fn has_unfinished_erasure(&self) -> bool {
+        self.store.has_unfinished_erasure()
+    }
+
     async fn erase_files(self: &Arc<Self>) -> Result<(), Setback> {
         let _position = self.position.lock().await;
         if self.store.has_inherited() {

@@ -604,11 +604,16 @@ impl Store {
         })
     }
 
-    /// Moves into a new file, so that no free page keeps a removed row, and removes old stores.
+    /// Moves into a new file, so that no free page keeps a removed row.
     /// No data may be [inherited](Self::has_inherited), and no entry may be applied meanwhile.
     pub(crate) fn erase_removed_rows(&self) -> Result<(), StoreError> {
+        self.folder.begin_erasure()?;
         self.adopt(&self.copied_draft(&|| true)?)?;
-        self.folder.remove_old_stores(&[KEPT])
+        self.folder.end_erasure()
+    }
+
+    pub(crate) fn has_unfinished_erasure(&self) -> bool {
+        self.folder.has_unfinished_erasure()
     }
 
     /// Continues with `draft`, whose last sync must have the same entries as this store.

@@ -48,6 +48,10 @@ impl Erasure {
 pub(super) async fn run(service: &Arc<impl Tenant>) -> Infallible {
     let cleaner = service.cleaner();
     let (erasure, mut asked) = (&cleaner.erasure, cleaner.erasure.wanted.subscribe());
+    if service.has_unfinished_erasure() {
+        // The store may be past the entry that has asked for it.
+        erasure.wanted.send_modify(|it| *it = (*it).max(cleaner.progress.applied()));
+    }
     loop {
         let wanted = *asked.borrow_and_update();
         if wanted <= erasure.done().unwrap_or_default() {

@@ -91,6 +91,9 @@ pub trait Tenant: Send + Sync + 'static {
         self: &Arc<Self>,
     ) -> impl Future<Output = Result<Checkpoint, Setback>> + Send;
 
+    /// Whether an earlier run has begun [`Self::erase_files`], and has not finished it.
+    fn has_unfinished_erasure(&self) -> bool;
+
     /// Moves the store into a new file with all that is applied, and removes its earlier files.
     fn erase_files(self: &Arc<Self>) -> impl Future<Output = Result<(), Setback>> + Send;
 

@@ -9,6 +9,9 @@ use loglog_platform::private;
 use super::setting::is_daemon;
 use crate::error::StoreError;
 
+/// An empty file that exists while an erasure is unfinished.
+const ERASING: &str = "erasing";
+
 /// No other gateway can use the folder while this lives.
 pub struct Folder {
     file: PathBuf,
@@ -68,19 +71,36 @@ impl Folder {
         }
     }
 
-    /// Removes the stores that nothing reads: those that were [kept](Self::keep_store) under these
-    /// names, and the folder that a daemon has set aside. What lies beside the folder of a separate
-    /// program is the operator's.
-    pub fn remove_old_stores(&self, kept: &[&str]) -> Result<(), StoreError> {
-        for name in kept {
-            unless_missing(fs::remove_file(self.file.with_file_name(name)))?;
+    /// Notes that the store is to move into a new file, so that a restart does not forget it.
+    ///
+    /// # Errors
+    /// Also if that file could fill the disk, which a daemon shares with its node.
+    pub fn begin_erasure(&self) -> Result<(), StoreError> {
+        File::create(self.file.with_file_name(ERASING))?;
+        self.locked.sync_all()?;
+        let space = rustix::fs::fstatvfs(&self.locked).map_err(io::Error::from)?;
+        let needed = fs::metadata(&self.file)?.len().saturating_mul(2);
+        if space.f_bavail.saturating_mul(space.f_frsize) < needed {
+            let why = format!("a new store needs {} MiB of free space", needed.div_ceil(1 << 20));
+            return Err(io::Error::new(ErrorKind::StorageFull, why).into());
         }
+        Ok(())
+    }
+
+    pub fn has_unfinished_erasure(&self) -> bool {
+        self.file.with_file_name(ERASING).exists()
+    }
+
+    /// Ends an erasure, and removes the folder that a daemon has set aside. What lies beside the
+    /// folder of a separate program is the operator's. A [kept](Self::keep_store) store stays,
+    /// since it may have the only copy of some data.
+    pub fn end_erasure(&self) -> Result<(), StoreError> {
         if is_daemon()
             && let Some(dir) = self.file.parent()
         {
             unless_missing(fs::remove_dir_all(set_aside_path(dir)))?;
         }
-        Ok(())
+        Ok(unless_missing(fs::remove_file(self.file.with_file_name(ERASING)))?)
     }
 
     pub fn draft(&self) -> DraftFile {

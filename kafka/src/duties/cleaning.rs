@@ -66,6 +66,10 @@ impl Tenant for Gateway {
         self.replica().state.topics.describe(topic)
     }
 
+    fn has_unfinished_erasure(&self) -> bool {
+        self.store.has_unfinished_erasure()
+    }
+
     async fn erase_files(self: &Arc<Self>) -> Result<(), Setback> {
         self.erase_removed_rows().await
     }

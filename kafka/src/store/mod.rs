@@ -98,6 +98,7 @@ impl Store {
     /// batches of version 1, so none may be inherited. No save may run meanwhile.
     pub(crate) fn erase_removed_rows(&self) -> StoreResult<()> {
         let folder = self.folder.as_ref().expect("a gateway runs on its folder's store");
+        folder.begin_erasure()?;
         let draft = folder.draft();
         let (new, mut changes, mut bytes) = (Self::create(draft.path())?, Changes::default(), 0);
         self.view()?.each_state_row(|key, value| {
@@ -114,7 +115,11 @@ impl Store {
             // Closing the old file syncs it, so that happens outside the lock.
             let _old = std::mem::replace(&mut *self.database.lock(), new.database());
         })?;
-        folder.remove_old_stores(&[])
+        folder.end_erasure()
+    }
+
+    pub(crate) fn has_unfinished_erasure(&self) -> bool {
+        self.folder.as_ref().is_some_and(|it| it.has_unfinished_erasure())
     }
 
     #[cfg(test)]

@@ -82,7 +82,11 @@ impl<'a> Erasure<'a> {
             kept_by.push(format!("node {node} with its gateways, until it answers again"));
         }
         for part in &due {
-            let why = obstacle(part).unwrap_or("has not finished: see `loglog status`");
+            let why = obstacle(part).unwrap_or(if members.level < GATEWAYS_4 {
+                "has not finished, or reports to a leader that is older than 0.4.0: update all nodes"
+            } else {
+                "has not finished: see `loglog status`"
+            });
             kept_by.push(format!("the {part}, which {why}"));
         }
         for name in self.log.names().await.map_err(|it| stop(&it))? {
