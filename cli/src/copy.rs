@@ -271,7 +271,10 @@ fn stop_copy(error: CopyError) -> Stop {
             "{error}. Name the source's nodes in FROM. If they are lost, run `loglog names release \
              {cursor}` on the target, and skip its own entries with --from"
         )),
-        CopyError::OriginRefused { .. } => Stop::failed(error.to_string()),
+        CopyError::OriginRefused { .. } => Stop::failed(format!(
+            "{error}. Update the target's nodes, or allow this client that name in their access \
+             file. If the target has no names left, release some with `loglog names release`"
+        )),
         CopyError::SameLog => Stop::new(Exit::Usage, error.to_string()),
     }
 }

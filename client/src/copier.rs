@@ -104,7 +104,7 @@ pub enum CopyError {
          '{writer}', which has entries of the target: they would return to their own log"
     )]
     Circle {
-        /// The name in the source under which they were appended.
+        /// The name in the source under which they were appended, or in an archive the writer's id.
         writer: String,
         /// Where the first of them begins.
         offset: Offset,

@@ -5,15 +5,19 @@
 
 use std::collections::{HashMap, HashSet};
 
+use loglog_proto::entry::EntryRef;
 use loglog_proto::error::Code;
 use loglog_proto::manage::Name;
-use loglog_proto::{ClusterId, Offset, WriterId};
+use loglog_proto::{ClusterId, Length, Offset, WriterId};
 
 use super::CopyError;
 use super::receipts::INFIX;
 use crate::client::Client;
 use crate::error::Error;
-use crate::read::Entry;
+use crate::read::{Entry, ReadOptions};
+
+/// Bounds the memory for an archive with many writers. One that is forgotten costs another read.
+const FOREIGN_WRITERS_MAX: usize = 100_000;
 
 /// One of the two logs of a copy.
 #[derive(Clone, Debug)]
@@ -49,12 +53,14 @@ pub(super) struct Origins {
     known_to: Option<Offset>,
     /// The origins that the target is known to have.
     recorded: HashSet<ClusterId>,
+    /// Set for an archive alone, which has no names: writers that do not copy from the target.
+    foreign_writers: Option<HashSet<WriterId>>,
 }
 
 impl Origins {
     pub(super) fn new(source: Side, target: Side, writer: String) -> Self {
         let (inflows, recorded) = Default::default();
-        Self { source, target, writer, inflows, known_to: None, recorded }
+        Self { source, target, writer, inflows, known_to: None, recorded, foreign_writers: None }
     }
 
     /// Refuses an entry that may stem from the target, and records the origins of any other there.
@@ -64,6 +70,11 @@ impl Origins {
             self.learn().await?;
         }
         self.known_to = self.known_to.max(Some(entry.end));
+        if self.is_found_in_target(entry).await? {
+            let end = self.end_of_run(entry).await.map_err(CopyError::Source)?;
+            let (writer, offset) = (entry.writer.to_string(), entry.offset);
+            return Err(CopyError::Circle { writer, offset, end });
+        }
         let Some(inflow) = self.inflows.get(&entry.writer) else { return Ok(()) };
         if inflow.origins.iter().any(|origin| self.target.is_or_continues(*origin)) {
             let end = self.end_of_run(entry).await.map_err(CopyError::Source)?;
@@ -85,12 +96,46 @@ impl Origins {
             // An archive has none.
             Err(Error::Refused(refusal)) if refusal.code == Code::Forbidden => {
                 self.check_target_was_no_source().await?;
+                self.foreign_writers.get_or_insert_default();
                 HashMap::new()
             }
             names => inflows(&names.map_err(CopyError::Source)?),
         };
         self.known_to = Some(end);
         Ok(())
+    }
+
+    /// Whether an archive's entry is a copy of one of the target. A copy has the end of its
+    /// original as its sequence, so one read for each writer tells.
+    async fn is_found_in_target(&mut self, entry: &Entry) -> Result<bool, CopyError> {
+        let length = entry.end - entry.offset;
+        let Some(foreign) = &mut self.foreign_writers else { return Ok(false) };
+        let Some(at) = entry.sequence.get().checked_sub(length.get()).map(Offset::new) else {
+            return Ok(false);
+        };
+        if foreign.contains(&entry.writer) {
+            return Ok(false);
+        }
+        let (target, end) = (&self.target.log, at + length);
+        let ends = target.ends().await.map_err(CopyError::Target)?;
+        let mut bytes = Vec::new();
+        while at >= ends.start && end <= ends.end && bytes.len() < length.as_usize() {
+            let from = at + Length::of(bytes.len());
+            match target.read_with(ReadOptions::at(from).limit(end - from).min_end(end)).await {
+                Ok(data) if !data.bytes.is_empty() => bytes.extend_from_slice(&data.bytes),
+                Err(error) if error.is_retryable() => return Err(CopyError::Target(error)),
+                // It was trimmed just now, or this client may only append.
+                _ => break,
+            }
+        }
+        if EntryRef::decode(at, &bytes).is_ok_and(|it| it.payload == entry.payload) {
+            return Ok(true);
+        }
+        if foreign.len() == FOREIGN_WRITERS_MAX {
+            foreign.clear();
+        }
+        foreign.insert(entry.writer);
+        Ok(false)
     }
 
     /// A copier in the opposite direction has left its cursor in our target.

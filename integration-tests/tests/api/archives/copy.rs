@@ -108,6 +108,22 @@ fn s45_a_copy_that_is_turned_round_stops_until_the_returning_entries_are_skipped
 }
 
 #[test]
+fn s45_copies_between_two_archives_return_no_entry() {
+    let dir = Scratch::new();
+    let ((a, main), (b, standby)) = (dir.node("main", &[]), dir.node("standby", &[]));
+    let (a, b, of_a, of_b) = (a.address(), b.address(), dir.path("of-a"), dir.path("of-b"));
+    append(&main, 0..2);
+    run!(0, "archive {of_a} --endpoints {a}");
+    run!(0, "copy {of_a} {b} --once");
+    append(&standby, 2..3);
+    run!(0, "archive {of_b} --endpoints {b}");
+    let said = run!(1, "copy {of_b} {a} --once");
+    assert_eq!(numbers(&main), [0, 1]);
+    run!(0, "copy {of_b} {a} --once --from {}", advised(&said));
+    assert_eq!(numbers(&main), [0, 1, 2]);
+}
+
+#[test]
 fn s45_a_circle_of_four_stops_although_its_copiers_begin_before_any_entry() {
     let dir = Scratch::new();
     let logs = ["a", "b", "c", "d"].map(|name| dir.node(name, &[]));
