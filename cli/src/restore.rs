@@ -281,6 +281,7 @@ pub(crate) async fn run(args: Args) -> Outcome {
                  docs/operations/archives.md"
             ),
         };
+        let next = format!("{next}\nonce it runs, give it the newest level with `loglog upgrade`");
         let state = if losses.is_empty() { "whole and checked" } else { "checked, but NOT WHOLE" };
         let tier = origin.map(|Origin { url, .. }| {
             format!(

@@ -27,7 +27,7 @@ fn a_new_log_has_level_6_and_its_backup_and_its_archive_open() {
 
     let description = fs::read_to_string(format!("{archive}/archive.json")).unwrap();
     assert!(description.contains("\"level\":2"), "released programs refuse {description}");
-    run!(0, "restore {archive} {restored}");
+    assert!(run!(0, "restore {archive} {restored}").contains("`loglog upgrade`"));
     let (node, log) = dir.node("restored", &[]);
     run!(0, "upgrade --endpoints {}", node.address());
     assert_eq!((level(&log), numbers(&log)), (6, vec![0, 1, 2]));
