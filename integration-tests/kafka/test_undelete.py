@@ -2,8 +2,9 @@
 
 import json
 import subprocess
-from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from threading import Event
 
 import clients
 from case import SECONDS, Case, needs_java, send
@@ -11,6 +12,10 @@ from cluster import Daemons, java, until
 from confluent_kafka import Consumer, TopicCollection
 
 import kafka
+
+# kafka-python never takes its partitions if a join ends between two polls. So these are long, and
+# follow each other at once.
+POLL_MS = 2000
 
 
 class Undelete(Case):
@@ -32,43 +37,49 @@ class Undelete(Case):
         self.assertEqual(self.names(), [])
         return any("does not create it anew" in it.output() for it in self.cluster.gateways)
 
-    def python_consumer(self) -> Callable[[], list[bytes]]:
-        """Returns what polls it, and gives all that it has read."""
+    def python_consumer(self) -> list[bytes]:
+        """Polls it until the test ends. The list grows by all that it reads."""
         read: list[bytes] = []
         servers = self.cluster.bootstrap.split(",")
         consumer = kafka.KafkaConsumer("orders", bootstrap_servers=servers, group_id="billing")
         self.enterContext(closing(consumer))
 
         def poll() -> list[bytes]:
-            read.extend(it.value for records in consumer.poll(100).values() for it in records)
+            read.extend(it.value for got in consumer.poll(POLL_MS).values() for it in got)
             return read
 
-        until("the records", lambda: len(poll()) == 2)
+        def keep_polling() -> None:
+            while not stop.is_set():
+                poll()
+
+        until("the records", lambda: len(poll()) == 2, pause=0)
         consumer.commit()
-        return poll
+        stop = Event()
+        self.addCleanup(self.enterContext(ThreadPoolExecutor()).submit(keep_polling).result)
+        self.addCleanup(stop.set)
+        return read
 
 
 class QuickUndeleteUnderClients(Undelete):
     def test_a_running_consumer_creates_no_topic_and_goes_on_where_it_was(self) -> None:
         self.begin(nodes=3)
-        poll = self.python_consumer()
+        read = self.python_consumer()
         self.loglog("topics", "delete", "orders", "--yes")
-        until("the consumer to ask", lambda: poll() and self.has_refused_to_create())
+        until("the consumer to ask", self.has_refused_to_create, pause=0.3)
         self.loglog("topics", "undelete", "orders")
         self.user.write("orders", ["three"])
-        until("the new record", lambda: b"three" in poll())
-        self.assertEqual(poll(), [b"one", b"two", b"three"])
+        until("the new record", lambda: b"three" in read)
+        self.assertEqual(read, [b"one", b"two", b"three"])
 
     def test_producers_create_the_topic_anew_beside_a_running_consumer(self) -> None:
         self.begin()
-        poll = self.python_consumer()
+        self.python_consumer()
         # librdkafka gives its consumers and producers the same id.
         other = Consumer(self.user._with(group_id="mail"))
         self.enterContext(closing(other)).subscribe(["orders"])
         until("its partitions", lambda: other.poll(0.1) or other.assignment())
         for kind in clients.Confluent, clients.KafkaPython, clients.Aiokafka:
             self.loglog("topics", "delete", "orders", "--yes")
-            poll()
             kind(self.cluster.bootstrap).write("orders", [[0, "key", kind.__name__]])
             self.assertEqual(self.user.read("orders"), {0: kind.__name__})
 
@@ -80,15 +91,15 @@ class QuickUndeleteUnderClients(Undelete):
             "orders", bootstrap_servers=self.cluster.bootstrap, group_id="billing"
         )
         self.enterContext(closing(consumer))
-        until("its partition", lambda: consumer.poll(100) or consumer.assignment())
+        until("its partition", lambda: consumer.poll(POLL_MS) or consumer.assignment(), pause=0)
         consumer.position(kafka.TopicPartition("orders", 0))
         self.loglog("topics", "undelete", "orders")
         self.assertEqual(self.user.committed("billing", "orders"), 1)
 
         def has_read_on() -> bool:
-            return any(it.value == b"two" for got in consumer.poll(100).values() for it in got)
+            return any(it.value == b"two" for got in consumer.poll(POLL_MS).values() for it in got)
 
-        until("the record behind the group's offset", has_read_on)
+        until("the record behind the group's offset", has_read_on, pause=0)
         self.assertEqual(self.loglog("topics", "undelete"), [])
 
     def test_a_new_name_brings_a_new_id(self) -> None:
