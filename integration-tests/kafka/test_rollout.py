@@ -220,8 +220,9 @@ class Rollout(Case):
             return any("commands have version 4" in it.output() for it in self.cluster.gateways)
 
         def has_http_switched() -> bool:
-            described = self.cluster.http_gateways[0].http("/stream?name=a")[1]
-            return json.loads(described)["is_kept_if_deleted"]
+            """The offsets of a stream that is created after the switch have a third part."""
+            made = request(self.cluster.http_gateways[0], "PUT", f"probe-{time.monotonic_ns()}")[0]
+            return made.getheader("Stream-Next-Offset", "").count("_") == 2
 
         self.assertEqual((has_kafka_switched(), has_http_switched()), (False, False))
         self.assertIn("is at level 6", self.upgrade())
