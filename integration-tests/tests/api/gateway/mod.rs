@@ -12,5 +12,4 @@ mod restores;
 mod sharing;
 mod stopping;
 mod topics;
-mod upgrade;
 mod users;

@@ -1,5 +1,7 @@
 //! The upgrade from the last release, whose programs `integration-tests/releases/build` builds.
 
+mod streams;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -15,9 +17,10 @@ const DEADLINE: Duration = Duration::from_secs(60);
 const RELEASE: &str = "7affb798";
 const RELEASED_LEVEL: u32 = 5;
 
-fn released_daemon() -> Option<PathBuf> {
-    let built = root().join("target/releases").join(RELEASE).join("loglogd");
-    if !built.exists() {
+/// The folder with the programs of that release.
+fn released_programs() -> Option<PathBuf> {
+    let built = root().join("target/releases").join(RELEASE);
+    if !built.join("loglogd").exists() {
         println!("skipped: needs older programs; run integration-tests/releases/build {RELEASE}");
         return None;
     }
@@ -43,7 +46,7 @@ fn roll(first: &PathBuf, then: &[&PathBuf]) -> (Cluster, Load) {
 
 #[test]
 fn a_cluster_of_the_last_release_is_upgraded_under_load_and_back_until_its_level_is_raised() {
-    let Some(before) = released_daemon() else { return };
+    let Some(before) = released_programs().map(|it| it.join("loglogd")) else { return };
     let this = PathBuf::from(LOGLOGD);
     let (mut cluster, load) = roll(&before, &[&this, &before, &this]);
     let level = |cluster: &Cluster| cluster.status(2).map(|status| status.level);

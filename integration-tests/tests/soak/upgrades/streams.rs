@@ -8,7 +8,6 @@ use loglog_integration_tests::layout::reserve_port;
 use loglog_integration_tests::{DaemonOptions, http, until};
 
 use crate::kit::gateway::{DEADLINE, Gateway, JSON, Response, loglog, program};
-use crate::kit::root;
 
 fn health(gateway: &Gateway) -> String {
     http::get(gateway.address(), "/health/ready").body
@@ -21,10 +20,7 @@ fn stop(mut gateway: Gateway) {
 
 #[test]
 fn offsets_and_tags_of_0_3_0_stay_valid_and_its_gateways_apply_nothing_after_the_switch() {
-    let released = root().join("target/releases/7affb798");
-    if !released.join("loglogd").exists() {
-        return println!("skipped: run integration-tests/releases/build 7affb798");
-    }
+    let Some(released) = super::released_programs() else { return };
     let (dir, new) = (tempfile::tempdir().unwrap(), program("loglogd").with_file_name(""));
     let (dir, address) = (dir.path(), format!("127.0.0.1:{}", reserve_port()));
     let node = |programs: &Path| {
@@ -50,7 +46,8 @@ fn offsets_and_tags_of_0_3_0_stay_valid_and_its_gateways_apply_nothing_after_the
     let _node = node(&new);
     let beside = start(&new, "b");
     let second = beside.ask("POST", "chat", &matching(&first), "2");
-    [old, beside].into_iter().for_each(stop);
+    stop(old);
+    stop(beside);
     let (old, beside) = (start(&released, "b"), start(&new, "a"));
     let third = old.ask("POST", "chat", &matching(&second), "3");
     assert_eq!(read(&old, &next(&second)).body, "[3]");
@@ -74,7 +71,8 @@ fn offsets_and_tags_of_0_3_0_stay_valid_and_its_gateways_apply_nothing_after_the
     let late = start(&released, "b");
     until("health names the late gateway", DEADLINE, || health(&beside).contains("serves nothing"));
     assert_eq!(http::get(late.address(), "/health/ready").status, 503);
-    [late, beside].into_iter().for_each(stop);
+    stop(late);
+    stop(beside);
     assert!(launch(&released, "a").err().unwrap().contains("version 5"));
     for gateway in ["a", "b", "c"].map(|it| start(&new, it)) {
         let rests = [&first, &third, &fourth].map(|it| read(&gateway, &next(it)).body);
