@@ -51,7 +51,10 @@ impl<'a> Daemon<'a> {
             assert_values(&mut client, topic, elements(values));
         }
         for (stream, body) in pairs(&self.stored.expected["streams"]) {
-            let read = Http::connect(&self.streams).unwrap().ask("GET", stream, "", "").unwrap();
+            let get = || Http::connect(&self.streams).unwrap().ask("GET", stream, "", "").unwrap();
+            // A gateway serves before its archive is open, and asks readers of old data to retry.
+            until(stream, DEADLINE, || get().status != 503);
+            let read = get();
             assert!(read.body == body, "{stream}: {}", read.head);
         }
     }
