@@ -1,15 +1,12 @@
 //! Reads an archive, also while archivers replace its parts.
 
-use std::cell::OnceCell;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use loglog_proto::header::SegmentHeader;
-use loglog_proto::{Length, Offset, since, walk};
-use tokio::runtime::Handle;
+use loglog_proto::{Length, Offset};
 
 use crate::contents::Contents;
 use crate::error::ArchiveError;
@@ -125,28 +122,6 @@ impl Archive {
         self.contents().holes()
     }
 
-    /// As [`Client::offset_at`](loglog_client::Client::offset_at).
-    ///
-    /// # Errors
-    /// [`ArchiveError`] if the store cannot be read, or the search meets damage: an early answer
-    /// would end a restore too soon.
-    pub async fn offset_at(&self, time: SystemTime) -> Result<Offset, ArchiveError> {
-        let time = time.duration_since(UNIX_EPOCH).unwrap_or_default();
-        let (archive, runtime) = (self.clone(), Handle::current());
-        let searching = tokio::task::spawn_blocking(move || {
-            let bases: Vec<Offset> = archive.segments().iter().map(|it| it.start).collect();
-            let failure = OnceCell::new();
-            let read = |at, max| match runtime.block_on(archive.read_entries(at, Length::of(max))) {
-                Ok(bytes) => Some(bytes),
-                Err(ArchiveError::Hole { .. } | ArchiveError::Expired { .. }) => None,
-                Err(error) => failure.set(error).ok().and(None),
-            };
-            let found = since::offset_at(time, &bases, archive.range().end, &read);
-            failure.into_inner().map_or(Ok(found), Err)
-        });
-        searching.await.expect("a search does not panic")
-    }
-
     pub(crate) fn contents(&self) -> MutexGuard<'_, Contents> {
         self.contents.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -247,17 +222,6 @@ impl Archive {
     fn expired(&self, offset: Offset) -> ArchiveError {
         let next = self.contents().next_whole(offset).unwrap_or(offset);
         ArchiveError::Expired { offset, next }
-    }
-
-    /// As [`Archive::read`] from where an entry begins, and checks the whole entries.
-    async fn read_entries(&self, offset: Offset, limit: Length) -> Result<Bytes, ArchiveError> {
-        let (object, bytes) = self.read(offset, limit).await?;
-        let mut entries = walk::Entries::new(offset, &bytes);
-        while entries.next_entry().map_err(|it| self.damaged(&object, it))?.is_some() {}
-        if offset + limit >= object.to && !entries.rest().is_empty() {
-            return Err(self.damaged(&object, "it ends inside an entry"));
-        }
-        Ok(bytes)
     }
 
     /// Runs `read` on the object that holds the byte at `offset`.

@@ -40,6 +40,7 @@ mod origin;
 mod read_back;
 mod retry;
 mod scan;
+mod search;
 mod serve;
 mod simulated;
 mod source;

@@ -123,10 +123,15 @@ impl Store {
         let made = folder_of(url).map(|folder| Folder::create(folder.as_ref()));
         made.transpose().map_err(|error| unusable(url, &error))?;
         let store = Self::open(url)?;
-        if let StoreBackend::Folder(folder) = &store.place {
+        store.tidy();
+        Ok(store)
+    }
+
+    /// See [`Folder::tidy`].
+    pub(crate) fn tidy(&self) {
+        if let StoreBackend::Folder(folder) = &self.place {
             folder.tidy();
         }
-        Ok(store)
     }
 
     pub(crate) fn open(url: &str) -> Result<Self, ArchiveError> {
@@ -330,7 +335,7 @@ impl Store {
         self.put_named(&object.name(), bytes).await
     }
 
-    async fn put_named(&self, name: &str, bytes: Bytes) -> Result<(), ArchiveError> {
+    pub(crate) async fn put_named(&self, name: &str, bytes: Bytes) -> Result<(), ArchiveError> {
         self.request("write", name, || self.put_once(name, &bytes, PutMode::Overwrite)).await
     }
 
@@ -375,7 +380,7 @@ impl Store {
         self.delete_named(&object.name()).await
     }
 
-    async fn delete_named(&self, name: &str) -> Result<(), ArchiveError> {
+    pub(crate) async fn delete_named(&self, name: &str) -> Result<(), ArchiveError> {
         let deleted = self.change(self.objects.delete(&Path::from(name))).await;
         match deleted.map_err(|error| Failure::of(&error)) {
             Ok(()) | Err(Failure::NotFound(_)) => Ok(()),
@@ -383,7 +388,10 @@ impl Store {
         }
     }
 
-    async fn json<T: DeserializeOwned>(&self, name: &str) -> Result<Option<T>, ArchiveError> {
+    pub(crate) async fn json<T: DeserializeOwned>(
+        &self,
+        name: &str,
+    ) -> Result<Option<T>, ArchiveError> {
         let attempt = || async {
             let found = self.objects.get(&name.into()).await?;
             match found.meta.size {
@@ -447,7 +455,7 @@ impl Store {
     }
 }
 
-fn encode(value: &impl Serialize) -> Bytes {
+pub(crate) fn encode(value: &impl Serialize) -> Bytes {
     (serde_json::to_string(value).expect("it has no map") + "\n").into()
 }
 
@@ -458,7 +466,7 @@ async fn blocking<T: Send + 'static>(
     done.map_err(|error| object_store::Error::Generic { store: "folder", source: error.into() })
 }
 
-fn folder_of(url: &str) -> Option<&str> {
+pub(crate) fn folder_of(url: &str) -> Option<&str> {
     url.strip_prefix("file://").or((!url.contains(":/")).then_some(url))
 }
 

@@ -19,11 +19,7 @@ pub(crate) use self::reporter::Reporter;
 use crate::progress::progress;
 
 mod check;
-pub(crate) mod controls;
-pub(crate) mod needs;
-pub(crate) mod read_back;
 mod reporter;
-pub(crate) mod window;
 
 /// How long a single round is tried again, for example after a node has returned damaged bytes.
 const ONCE_RETRY_MAX: Duration = Duration::from_secs(2);

@@ -28,7 +28,6 @@ mod tail;
 mod unused;
 mod verify;
 
-pub use archive::window::{Expirer, Window};
 pub use restore::restore_on;
 
 use std::io::Write as _;

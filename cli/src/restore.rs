@@ -31,11 +31,11 @@ use serde_json::json;
 use tokio::runtime::Handle;
 
 use self::target::Target;
-use crate::archive::controls::{self, Hold};
-use crate::archive::needs::{Loss, Needs};
 use crate::parts::restored;
 use crate::progress::progress;
 use crate::recover::warn_of_missing_names;
+use loglog_upkeep::controls::{self, Hold};
+use loglog_upkeep::needs::{Loss, Needs};
 
 mod target;
 

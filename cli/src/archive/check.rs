@@ -10,8 +10,8 @@ use loglog_proto::{Length, Offset};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
-use super::needs::{Loss, Needs};
 use crate::progress::progress;
+use loglog_upkeep::needs::{Loss, Needs};
 
 /// Checks every byte of an archive, and prints the SHA-256 of its log up to `to`.
 pub(crate) async fn check(url: &str, to: Option<Offset>, as_json: bool) -> Outcome {

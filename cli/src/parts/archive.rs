@@ -22,9 +22,9 @@ use slog::{Logger, info, warn};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::restored::ORIGIN_FILE;
-use crate::archive::read_back::ReadBack;
-use crate::archive::window::{Expirer, Window};
 use crate::archive::{Reporter, pause_after, round_interval};
+use loglog_upkeep::read_back::ReadBack;
+use loglog_upkeep::window::{Expirer, Window};
 
 /// How late a change of the leader is noticed.
 const LEAD_POLL: Duration = Duration::from_millis(200);

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_archive::{Archive, Archiver, Origin};
-use loglog_cli::{Expirer, Window};
 use loglog_client::{Client, Offset, Severity};
 use loglog_sim::World;
 use loglog_sim::cluster::{DATA_DIR, SimulatedNode, endpoints};
+use loglog_upkeep::window::{Expirer, Window};
 use rand::Rng;
 use rand::seq::IndexedRandom as _;
 use tokio::time::{Instant, sleep};

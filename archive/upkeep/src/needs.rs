@@ -10,13 +10,13 @@ use loglog_proto::Offset;
 use loglog_proto::limits::WRITER_MEMORY;
 use serde::Serialize;
 
-use super::controls::{self, Hold, Holds};
+use crate::controls::{self, Hold, Holds};
 
 /// A message names so many losses, and counts the others.
 const NAMED_MAX: usize = 10;
 
 #[derive(Default)]
-pub(crate) struct Needs {
+pub struct Needs {
     /// The end of the log.
     end: Offset,
     /// The lowest first. A service needs all behind its hold.
@@ -28,17 +28,17 @@ pub(crate) struct Needs {
 }
 
 /// What a topic or a stream needs.
-pub(crate) struct Need {
+pub struct Need {
     name: String,
     /// It needs no byte outside these ranges, which are in order.
-    pub(crate) at_most: Vec<Range<Offset>>,
+    pub at_most: Vec<Range<Offset>>,
     /// It needs every byte of these.
     at_least: Vec<Range<Offset>>,
 }
 
 /// The first offsets that something needs, and an archive lacks.
 #[derive(Serialize)]
-pub(crate) struct Loss {
+pub struct Loss {
     needed_by: String,
     from: Offset,
     to: Offset,
@@ -52,7 +52,7 @@ impl fmt::Display for Loss {
 
 impl Loss {
     /// A line for each of the first ones.
-    pub(crate) fn lines(all: &[Self]) -> Vec<String> {
+    pub fn lines(all: &[Self]) -> Vec<String> {
         let more = all.len().saturating_sub(NAMED_MAX);
         let more = (more > 0).then(|| format!("and {more} more, which --json lists"));
         all.iter().take(NAMED_MAX).map(Self::to_string).chain(more).collect()
@@ -68,7 +68,7 @@ fn between(mut kept: Vec<Range<Offset>>) -> Vec<Range<Offset>> {
 
 impl Needs {
     /// The needs of the archived log, if that ends at `end`.
-    pub(crate) async fn of(archive: &Archive, end: Offset) -> Result<Self, ArchiveError> {
+    pub async fn of(archive: &Archive, end: Offset) -> Result<Self, ArchiveError> {
         let Holds { all: holds, are_lost: has_lost_holds } = controls::holds(archive, end).await?;
         let mut of_gateways = Vec::new();
         for hold in &holds {
@@ -83,13 +83,13 @@ impl Needs {
         Ok(Self { end, holds, has_lost_holds, of_gateways })
     }
 
-    pub(crate) fn lowest_hold(&self) -> Option<&Hold> {
+    pub fn lowest_hold(&self) -> Option<&Hold> {
         self.holds.first()
     }
 
     /// The holds of gateways that have data, each with the offset at which that begins. It lies
     /// before the hold if the archive alone has it.
-    pub(crate) fn oldest_data(&self) -> impl Iterator<Item = (&Hold, Offset)> {
+    pub fn oldest_data(&self) -> impl Iterator<Item = (&Hold, Offset)> {
         self.of_gateways.iter().filter_map(|(hold, needs)| {
             Some((hold, needs.iter().filter_map(|it| Some(it.at_most.first()?.start)).min()?))
         })
@@ -97,7 +97,7 @@ impl Needs {
 
     /// What needs a byte that the archive lacks, or that lies in a `damaged` range. Expiry has taken
     /// what lies between the `kept` ranges.
-    pub(crate) fn losses(
+    pub fn losses(
         &self,
         archive: &Archive,
         damaged: &[Range<Offset>],
@@ -141,7 +141,7 @@ impl Needs {
 /// What the service with the hold `name` needs before that hold, by its checkpoint at `cursor`.
 /// `None` if that is not known. Only gateways leave data to the archive.
 #[cfg_attr(not(feature = "gateways"), expect(unused_variables, clippy::unused_async))]
-pub(crate) async fn of_checkpoint(
+pub async fn of_checkpoint(
     log: &Client,
     name: &str,
     cursor: Offset,

@@ -13,7 +13,7 @@ const FAILURES_TOLD: u32 = 3;
 
 /// Each segment has its own moment in every period, which follows from its base. So a new leader
 /// goes on where the old one has stopped, and needs no record of that.
-pub(crate) struct ReadBack {
+pub struct ReadBack {
     period: Option<Duration>,
     /// The moments up to this time since 1970 are done.
     done_ms: u64,
@@ -29,15 +29,12 @@ fn is_due(base: Offset, period_ms: u64, from_ms: u64, to_ms: u64) -> bool {
 }
 
 impl ReadBack {
-    pub(crate) fn new(period: Option<Duration>) -> Self {
+    pub fn new(period: Option<Duration>) -> Self {
         Self { period, done_ms: unix_ms(), failures: BTreeMap::new() }
     }
 
     /// Reads the segments that are due, and those that were damaged. Returns what is damaged now.
-    pub(crate) async fn round(
-        &mut self,
-        archive: &Archive,
-    ) -> Result<Vec<ArchiveError>, ArchiveError> {
+    pub async fn round(&mut self, archive: &Archive) -> Result<Vec<ArchiveError>, ArchiveError> {
         let (noted, bases, now) =
             (archive.noted_damage().await?, archive.sealed_bases(), unix_ms());
         let period_ms = self.period.and_then(|it| u64::try_from(it.as_millis()).ok());

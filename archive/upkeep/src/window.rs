@@ -10,8 +10,8 @@ use loglog_client::checkpoint::{KAFKA, STREAMS};
 use loglog_client::{Client, Offset};
 use loglog_proto::versions::GAPS_IN_ARCHIVES;
 
-use super::controls::{self, Holds, Marks};
-use super::needs::of_checkpoint;
+use crate::controls::{self, Holds, Marks};
+use crate::needs::of_checkpoint;
 
 /// The pause between two rounds is a 16th of the window, within these bounds. A round downloads a
 /// few segments.

@@ -18,10 +18,10 @@ use loglog_proto::versions::{
 use loglog_proto::{Length, Offset, crc32c, service, walk};
 
 #[derive(Clone)]
-pub(crate) struct Hold {
-    pub(crate) name: String,
-    pub(crate) offset: Offset,
-    pub(crate) cursor: Offset,
+pub struct Hold {
+    pub name: String,
+    pub offset: Offset,
+    pub cursor: Offset,
     /// The last entry that names it.
     stated_at: Offset,
 }
@@ -35,7 +35,7 @@ fn controls(at: Offset, bytes: &[u8]) -> impl Iterator<Item = (Offset, Control)>
 }
 
 /// The lowest level at which a log may have these entries, or 0 if the archive's own is enough.
-pub(crate) fn level_needed(at: Offset, bytes: &[u8]) -> u32 {
+pub fn level_needed(at: Offset, bytes: &[u8]) -> u32 {
     let of_name = |named: Option<Named>| match named {
         Some(Named::Held { claim: Claim::NONE, .. }) => HOLDS,
         Some(Named::Held { .. }) => CLAIMS,
@@ -54,11 +54,11 @@ pub(crate) fn level_needed(at: Offset, bytes: &[u8]) -> u32 {
     levels.max().unwrap_or(0)
 }
 
-pub(crate) struct Holds {
+pub struct Holds {
     /// The lowest first.
-    pub(crate) all: Vec<Hold>,
+    pub all: Vec<Hold>,
     /// Whether services have entries, although no hold and no list of all names was found.
-    pub(crate) are_lost: bool,
+    pub are_lost: bool,
 }
 
 fn has_service_entry(at: Offset, bytes: &[u8]) -> bool {
@@ -68,7 +68,7 @@ fn has_service_entry(at: Offset, bytes: &[u8]) -> bool {
 }
 
 /// The holds of a log that ends at `end`. Its last part has all names (S41).
-pub(crate) async fn holds(archive: &Archive, end: Offset) -> Result<Holds, ArchiveError> {
+pub async fn holds(archive: &Archive, end: Offset) -> Result<Holds, ArchiveError> {
     let (mut has_all, mut has_services) = (false, false);
     let (begin, mut statements) = (end.saturating_back(WRITER_MEMORY), BTreeMap::new());
     let segments = archive.segments().into_iter().filter(|it| it.end > begin && it.start < end);
@@ -119,7 +119,7 @@ async fn controls_in(
 
 /// Searches an archive by time. It remembers the first time mark of the segments that it has read.
 #[derive(Default)]
-pub(crate) struct Marks(BTreeMap<Offset, Option<Duration>>);
+pub struct Marks(BTreeMap<Offset, Option<Duration>>);
 
 const fn time_of((offset, control): &(Offset, Control)) -> Option<(Offset, Duration)> {
     if let Control::Time(time) = control { Some((*offset, *time)) } else { None }
@@ -159,7 +159,7 @@ impl Marks {
     /// The last time mark before `time` since 1970, if one lies in a segment that ends behind
     /// `known`. All entries before that offset are older. Where marks are missing, it finds an
     /// earlier one.
-    pub(crate) async fn last_before(
+    pub async fn last_before(
         &mut self,
         archive: &Archive,
         time: Duration,
@@ -184,7 +184,7 @@ impl Marks {
 }
 
 /// Where the last trim in `range` has let the nodes' log begin.
-pub(crate) async fn last_trim(
+pub async fn last_trim(
     archive: &Archive,
     range: Range<Offset>,
 ) -> Result<Option<Offset>, ArchiveError> {
@@ -201,13 +201,13 @@ pub(crate) async fn last_trim(
 }
 
 impl Hold {
-    pub(crate) fn moved_back_to(&self, offset: Offset) -> Self {
+    pub fn moved_back_to(&self, offset: Offset) -> Self {
         Self { offset: offset.min(self.offset), ..self.clone() }
     }
 
     /// The whole entries `bytes`, which lie at `at`, with this hold's offset in place of the one
     /// that they state. `None` if its last entry is among them, and cannot be changed in place.
-    pub(crate) fn restate(&self, at: Offset, bytes: Bytes) -> Option<Bytes> {
+    pub fn restate(&self, at: Offset, bytes: Bytes) -> Option<Bytes> {
         if !(at..at + Length::of(bytes.len())).contains(&self.stated_at) {
             return Some(bytes);
         }
