@@ -117,7 +117,7 @@ fn answer(objects: &mut BTreeMap<String, Bytes>, head: &Parts, body: Bytes) -> A
     let header = |name| head.headers.get(name).map(|it| it.to_str().unwrap());
     match (head.method.as_str(), objects.get(key)) {
         ("GET", _) if key.is_empty() => respond(200, list(objects, head.uri.query().unwrap())),
-        ("PUT", Some(_)) if header("if-none-match").is_some() => respond(412, ""),
+        ("PUT", Some(_)) if header("if-none-match").is_some() => refuse(412, "PreconditionFailed"),
         ("PUT", _) => {
             objects.insert(key.to_owned(), body);
             respond(200, "")
@@ -135,7 +135,7 @@ fn answer(objects: &mut BTreeMap<String, Bytes>, head: &Parts, body: Bytes) -> A
                 format!("<DeleteResult><Deleted><Key>{key}</Key></Deleted></DeleteResult>"),
             )
         }
-        (_, None) => respond(404, ""),
+        (_, None) => refuse(404, "NoSuchKey"),
         (_, Some(object)) => match header("range") {
             Some(range) => part(object, range),
             None => respond(200, object.clone()),
@@ -149,11 +149,17 @@ fn respond(status: u16, body: impl Into<Bytes>) -> Answer {
     head.header("content-length", body.len()).body(Full::new(body)).unwrap()
 }
 
+/// An error with S3's own `code`. As in S3, the answer to HEAD loses its body.
+fn refuse(status: u16, code: &str) -> Answer {
+    let declaration = r#"<?xml version="1.0" encoding="UTF-8"?>"#;
+    respond(status, format!("{declaration}\n<Error><Code>{code}</Code></Error>"))
+}
+
 fn part(object: &Bytes, range: &str) -> Answer {
     let (first, last) = range.strip_prefix("bytes=").unwrap().split_once('-').unwrap();
     let (first, last): (usize, usize) = (first.parse().unwrap(), last.parse().unwrap());
     if first >= object.len() {
-        return respond(416, "");
+        return refuse(416, "InvalidRange");
     }
     let last = last.min(object.len() - 1);
     let mut answer = respond(206, object.slice(first..=last));
