@@ -73,7 +73,7 @@ impl StateMachine for Count {
     }
 }
 
-/// The steps of docs/operations/archives.md#restore.
+/// The steps of docs/operations/recovery.md#without-loglog-setup.
 #[test]
 fn the_manuals_steps_bring_back_gateways_replicas_and_copiers() {
     const KEEP: [&str; 2] = ["keep.bytes_max=128 KiB", "keep.hold_max=1 s"];
