@@ -46,6 +46,8 @@ pub(crate) struct Bucket {
     pub(crate) machine: Machine,
     pub(crate) objects: Rc<RefCell<BTreeMap<String, Bytes>>>,
     pub(crate) mood: Rc<Cell<Mood>>,
+    /// How many it has received.
+    pub(crate) requests: Rc<Cell<u64>>,
     chance: Rc<RefCell<StdRng>>,
 }
 
@@ -67,6 +69,7 @@ impl Bucket {
             machine,
             objects: Rc::default(),
             mood: Rc::default(),
+            requests: Rc::default(),
             chance: Rc::new(chance.into()),
         }
     }
@@ -91,6 +94,7 @@ impl Bucket {
     }
 
     async fn serve(&self, request: Request<Incoming>) -> io::Result<Answer> {
+        self.requests.update(|it| it + 1);
         let (head, body) = request.into_parts();
         let body = body.collect().await.map_err(io::Error::other)?.to_bytes();
         let objects = Rc::clone(&self.objects);

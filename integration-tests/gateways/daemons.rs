@@ -45,7 +45,7 @@ fn daemon(world: &World, shape: &Shape, id: u32) -> SimulatedNode {
     if shape.has_archive {
         let url = if id == RESTORED { bucket::RESTORED_URL } else { bucket::URL };
         set.extend([format!("archive.url={url}"), "archive.serve=true".to_owned()]);
-        set.push("archive.every=1s".to_owned());
+        set.push(format!("archive.every={}s", shape.every.as_secs()));
     }
     if let Some(window) = shape.window {
         set.push(format!("archive.keep={}s", window.as_secs()));

@@ -29,6 +29,8 @@ pub(crate) struct Shape {
     /// Of each node, beyond [`FREE_MIN`].
     pub(crate) disks: [u64; 3],
     pub(crate) has_archive: bool,
+    /// The daemons' `archive.every`.
+    pub(crate) every: Duration,
     /// The nodes' `keep.bytes_max`.
     pub(crate) keep: Option<u64>,
     /// The daemons' `archive.keep`. With it, streams are tiered too, and objects are read back.
@@ -46,6 +48,7 @@ impl Shape {
             cold_stream: 0,
             disks,
             has_archive: false,
+            every: Duration::from_secs(1),
             keep: None,
             window: None,
         }
@@ -66,6 +69,7 @@ impl Shape {
             cold_stream: cold_stream * UNIT,
             disks: [least, least + least / 10, 2 * least].map(|units| units * UNIT),
             has_archive: chance.random_ratio(1, 3),
+            every: Duration::from_secs(1),
             keep: None,
             window: None,
         }
