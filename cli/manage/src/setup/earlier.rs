@@ -1,4 +1,4 @@
-//! The folder that `loglog setup` has made for the cluster whose archive is restored.
+//! The folder that `loglog setup` has made for the cluster whose log is restored or recovered.
 //!
 //! The new cluster keeps its certificate authority, its clients' certificates, the access file and
 //! the settings. They come from this folder, so that no secret need lie in the archive.
@@ -34,6 +34,8 @@ pub(super) struct Earlier {
     dir: PathBuf,
     /// By the ids of their nodes.
     hosts: Vec<Host>,
+    /// For each new host, the index of the old one whose place it takes.
+    places: Vec<Option<usize>>,
 }
 
 pub(super) struct Host {
@@ -56,6 +58,15 @@ impl Host {
             |error| Stop::failed(format!("{}: {error}", dir.join("loglogd.toml").display()));
         let settings = settings.parse().map_err(malformed)?;
         Ok(Self { dir, settings, access })
+    }
+
+    /// Whether this is the folder of the host with this name.
+    fn is_of(&self, host: &str) -> bool {
+        self.dir.ends_with(host) || self.dir.ends_with(format!("{host}-second"))
+    }
+
+    pub(super) fn data_dir(&self) -> Option<&str> {
+        value(&self.settings, "data", "dir")?.as_str()
     }
 
     /// The names and addresses under which clients have reached it.
@@ -90,19 +101,23 @@ impl Host {
 }
 
 impl Earlier {
-    /// `archived` is the cluster whose archive is restored.
-    pub(super) fn check(&self, archived: ClusterId) -> Outcome {
-        let own = certs::cluster_of(&self.dir.join("certs"))?;
+    pub(super) fn cluster(&self) -> Outcome<ClusterId> {
+        certs::cluster_of(&self.dir.join("certs"))
+    }
+
+    /// `old` is the cluster whose log is restored or recovered.
+    pub(super) fn check(&self, old: ClusterId) -> Outcome {
+        let own = self.cluster()?;
         let message = format!(
-            "{} has the files of cluster {own}, and the archive is of cluster {archived}: give --like \
+            "{} has the files of cluster {own}, and the log is of cluster {old}: give --like \
              that cluster's folder",
             self.dir.display()
         );
-        let is_same = own == archived || own.is_related_to(archived);
+        let is_same = own == old || own.is_related_to(old);
         is_same.then_some(()).ok_or_else(|| Stop::new(Exit::Usage, message))
     }
 
-    pub(super) fn read(dir: &Path) -> Outcome<Self> {
+    pub(super) fn read(dir: &Path, new_hosts: &[String]) -> Outcome<Self> {
         let folders =
             fs::read_dir(dir).map_err(|it| failed(dir, &it))?.flatten().map(|it| it.path());
         let folders = folders.filter(|it| it.join("loglogd.toml").exists());
@@ -112,22 +127,31 @@ impl Earlier {
             "{} has no host's folder: give --like the --dir of the first setup",
             dir.display()
         );
-        let earlier = Self { dir: dir.to_owned(), hosts };
+        // A host that stays keeps its own names and settings. The others follow in their order.
+        let own: Vec<_> =
+            new_hosts.iter().map(|new| hosts.iter().position(|old| old.is_of(new))).collect();
+        let mut free = (0..hosts.len()).filter(|index| !own.contains(&Some(*index)));
+        let places = own.iter().map(|index| index.or_else(|| free.next())).collect();
+        let earlier = Self { dir: dir.to_owned(), hosts, places };
         if earlier.hosts.is_empty() { Err(Stop::new(Exit::Usage, message)) } else { Ok(earlier) }
     }
 
     /// The old host in the place of this node, or the first one if the new cluster is larger.
     pub(super) fn host(&self, node: NodeId) -> &Host {
-        self.hosts.get(node.get() as usize - 1).unwrap_or(&self.hosts[0])
+        &self.hosts[self.places[node.get() as usize - 1].unwrap_or(0)]
     }
 
     pub(super) fn has_place_of(&self, node: NodeId) -> bool {
-        node.get() as usize <= self.hosts.len()
+        self.places[node.get() as usize - 1].is_some()
     }
 
     /// The path of this file of the first host, if it has one.
     pub(super) fn file(&self, name: &str) -> Option<PathBuf> {
         Some(self.hosts[0].dir.join(name)).filter(|it| it.exists())
+    }
+
+    pub(super) fn archive(&self) -> Option<&str> {
+        value(&self.hosts[0].settings, "archive", "url")?.as_str().filter(|it| !it.is_empty())
     }
 
     pub(super) fn serves_from_archive(&self) -> bool {

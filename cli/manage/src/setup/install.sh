@@ -1,13 +1,18 @@
 #!/bin/sh
 # Installs this folder's files in /etc/loglog, and starts the node. Run it as root on its host, after
-# the Debian package. With --join the node waits for `loglog members replace`. With --restore the first
-# host first restores the archive, and further arguments go to `loglog restore`.
+# the Debian package. An option says where the node gets its log:
+#   --join          It waits for `loglog members replace`.
+#   --backup DIR    It begins with its own backup.
+#   --restore …     The first host restores the archive. The rest goes to `loglog restore`.
+#   --recover …     The first host takes its old directory. The rest goes to `loglog recover`.
 set -eu
 cd "$(dirname "$0")"
 case ${1-} in
     "" | --join) ;;
     --restore) [ -f restore-from ] || { echo "this host has no archive to restore" >&2 && exit 2; } ;;
-    *) echo "$0 takes only --join or --restore" >&2 && exit 2 ;;
+    --recover) [ -f recover-from ] || { echo "this host has no log to recover" >&2 && exit 2; } ;;
+    --backup) [ -f "${2-}/meta" ] || { echo "name the whole path of a backup" >&2 && exit 2; } ;;
+    *) echo "$0 takes only --join, --backup, --restore or --recover" >&2 && exit 2 ;;
 esac
 etc=/etc/loglog unit=loglogd
 [ ! -f second ] || etc=/etc/loglog/second unit=loglogd-second
@@ -37,17 +42,27 @@ if [ -f archive-folder ]; then
         >"/etc/systemd/system/$unit.service.d/archive.conf"
     systemctl daemon-reload
 fi
+as_daemon() (
+    set -a
+    # shellcheck source=/dev/null
+    [ ! -f environment ] || . ./environment
+    runuser -u loglog -- "$@"
+)
 if [ "${1-}" = --join ]; then
     sed -i 's/^join = false/join = true/' "$etc/loglogd.toml"
+elif [ "${1-}" = --backup ]; then
+    as_daemon loglog backup "$2" "$data"
 elif [ "${1-}" = --restore ]; then
     shift
-    (
-        set -a
-        # shellcheck source=/dev/null
-        [ ! -f environment ] || . ./environment
-        runuser -u loglog -- loglog restore --config "$etc/loglogd.toml" "$@" \
-            "$(cat restore-from)"
-    )
+    as_daemon loglog restore --config "$etc/loglogd.toml" "$@" "$(cat restore-from)"
+elif [ "${1-}" = --recover ]; then
+    shift
+    old=$(cat recover-from)
+    if [ -f "$old/meta" ] || [ $# = 0 ]; then
+        set -- "$@" "$old"
+    fi
+    systemctl stop "$unit"
+    as_daemon loglog recover --config "$etc/loglogd.toml" "$@"
 fi
 [ ! -f second ] || systemctl enable "$unit"
 systemctl restart --no-block "$unit"

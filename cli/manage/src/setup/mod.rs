@@ -10,8 +10,7 @@ use std::time::Duration;
 use loglog_actors::settings::units::parse_age;
 use loglog_archive::Archive;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
-use loglog_cli_common::identity::draw_identity;
-use loglog_cli_common::identity::normal_url;
+use loglog_cli_common::identity::{draw_identity, normal_url, sibling_url};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_proto::{ClusterId, NodeId};
 
@@ -28,6 +27,9 @@ const ACCESS: &str = "\
 may = [\"read\", \"append\", \"trim\", \"manage\"]
 ";
 
+/// Each restore and each drill takes one sibling of an archive, and each look costs requests.
+const SIBLINGS_MAX: usize = 100;
+
 const UNLIMITED: &str = "Topics have no limit unless they set one, so they can fill the disks. \
     For a default, add --retention 7d, or set kafka.topic_defaults.\n\n";
 
@@ -36,7 +38,9 @@ const KEPT: &str = "The hosts' loglogd.toml and access.toml come from the old fo
     address in [kafka].\n\n";
 
 #[derive(clap::Args)]
-#[command(after_help = "The steps after it: docs/operations/cluster.md.")]
+#[command(after_help = "\
+The steps after it: docs/operations/cluster.md.
+With --restore or --recover: docs/operations/recovery.md.")]
 pub struct Args {
     /// The names or IP addresses by which clients and nodes reach each host: one, three or five
     #[arg(required = true, num_args = 1..=7)]
@@ -72,12 +76,19 @@ pub struct Args {
     environment: Option<PathBuf>,
 
     /// The cluster begins with the log in this archive, which the first host restores
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", group = "old_log")]
     restore: Option<String>,
 
-    /// Keep the certificate authority, the access file and the settings of the restored cluster, so
-    /// that its clients need no change. Name the folder that `loglog setup` has made for it
-    #[arg(long, value_name = "DIR", requires_all = ["restore", "archive"])]
+    /// The cluster begins with the log that is left on the first host. Without --like, give the id
+    /// of the old cluster
+    #[arg(long, value_name = "ID", group = "old_log", require_equals = true)]
+    #[expect(clippy::option_option, reason = "clap's type for a flag with an optional value")]
+    recover: Option<Option<ClusterId>>,
+
+    /// Keep the certificate authority, the access file and the settings of the old cluster, so that
+    /// its clients need no change. Name the folder that `loglog setup` has made for it. Without
+    /// --archive, the new archive lies beside the old one
+    #[arg(long, value_name = "DIR", requires = "old_log")]
     #[arg(conflicts_with_all = ["retention", "tier", "second"])]
     like: Option<PathBuf>,
 
@@ -104,25 +115,25 @@ struct Ports {
 pub async fn run(mut args: Args) -> Outcome {
     let hosts: Vec<String> = args.hosts.iter().map(|it| it.trim().to_owned()).collect();
     args.check(&hosts)?;
-    let earlier = args.like.as_deref().map(Earlier::read).transpose()?;
+    let earlier = args.like.as_deref().map(|dir| Earlier::read(dir, &hosts)).transpose()?;
     if let Some(earlier) = &earlier {
         args.environment = args.environment.take().or_else(|| earlier.file("environment"));
         args.second |= earlier.file("second").is_some();
     }
     let environment = args.environment.as_deref().map(Environment::read).transpose()?;
-    if let Some(environment) = environment.as_ref().filter(|_| args.restore.is_some()) {
+    if let Some(environment) = environment.as_ref().filter(|_| args.has_old_log()) {
         environment.enter()?;
     }
-    let cluster = match &args.restore {
-        Some(url) => {
-            let archived = Archive::open(url).await?.description().cluster;
-            earlier.iter().try_for_each(|it| it.check(archived))?;
-            draw_identity(archived).0
-        }
+    let old = args.old_cluster(earlier.as_ref()).await?;
+    let cluster = match old {
+        Some(old) => draw_identity(old).0,
         None => {
             std::iter::repeat_with(rand::random).find_map(ClusterId::new).expect("it is endless")
         }
     };
+    if let Some(earlier) = &earlier {
+        args.archive = args.next_archive(earlier).await?;
+    }
     if let Some(parent) = args.dir.parent() {
         fs::create_dir_all(parent).map_err(|it| failed(parent, &it))?;
     }
@@ -172,6 +183,11 @@ pub async fn run(mut args: Args) -> Outcome {
         if let Some(url) = args.restore.as_ref().filter(|_| node.get() == 1) {
             certs::write(&dir.join("restore-from"), &format!("{}\n", normal_url(url)?), 0o644)?;
         }
+        if let Some(old) = old.filter(|_| args.recover.is_some() && node.get() == 1) {
+            let data = earlier.as_ref().and_then(|it| it.host(node).data_dir());
+            let data = data.map_or_else(|| data_dir(old), str::to_owned);
+            certs::write(&dir.join("recover-from"), &format!("{data}\n"), 0o644)?;
+        }
     }
     let mut output = Output::new();
     let has_tier = args.tier.is_some() || earlier.is_some_and(|it| it.serves_from_archive());
@@ -182,6 +198,10 @@ pub async fn run(mut args: Args) -> Outcome {
 
 fn failed(path: &Path, error: &std::io::Error) -> Stop {
     Stop::failed(format!("{}: {error}", path.display()))
+}
+
+fn data_dir(cluster: ClusterId) -> String {
+    format!("/var/lib/loglog/{cluster}")
 }
 
 /// As it stands before a port.
@@ -227,6 +247,56 @@ impl Args {
         Ok(())
     }
 
+    const fn has_old_log(&self) -> bool {
+        self.restore.is_some() || self.recover.is_some()
+    }
+
+    /// The cluster whose log the new one begins with.
+    async fn old_cluster(&self, earlier: Option<&Earlier>) -> Outcome<Option<ClusterId>> {
+        let old = match (&self.restore, self.recover, earlier) {
+            (Some(url), ..) => Archive::open(url).await?.description().cluster,
+            (None, None, _) => return Ok(None),
+            (None, Some(Some(old)), _) => old,
+            (None, Some(None), Some(earlier)) => earlier.cluster()?,
+            (None, Some(None), None) => {
+                let message = "add --like and the old cluster's folder, or write --recover=ID with \
+                    the cluster.id in a host's /etc/loglog/loglogd.toml";
+                return Err(Stop::new(Exit::Usage, message));
+            }
+        };
+        if let Some(earlier) = earlier {
+            earlier.check(old)?;
+        }
+        Ok(Some(old))
+    }
+
+    /// The archive of a cluster that follows `earlier`: the one of `--archive`, or else the first
+    /// sibling of the old one that has no log.
+    async fn next_archive(&self, earlier: &Earlier) -> Outcome<Option<String>> {
+        let usage = |message: String| Err(Stop::new(Exit::Usage, message));
+        let own = earlier.archive().map(normal_url).transpose()?;
+        if let Some(url) = &self.archive {
+            if Some(normal_url(url)?) == own {
+                return usage(format!("{url} is the old archive: give --archive a new URL"));
+            }
+            return Ok(Some(url.clone()));
+        }
+        let Some(old) = own.or(self.restore.as_deref().map(normal_url).transpose()?) else {
+            return Ok(None);
+        };
+        // The sibling of a folder may lie on another disk, so only the operator can choose it.
+        if !old.starts_with('/') {
+            let siblings = std::iter::successors(sibling_url(&old), |url| sibling_url(url));
+            for url in siblings.take(SIBLINGS_MAX) {
+                // If the store is away, the first host still refuses an archive that has a log.
+                if Archive::open(&url).await.is_err() {
+                    return Ok(Some(url));
+                }
+            }
+        }
+        usage(format!("a new cluster cannot continue {old}: give --archive an empty place"))
+    }
+
     /// The folders of both clusters are copied to the same place on a host.
     fn folder_of(&self, host: &str) -> String {
         if self.second { format!("{host}-second") } else { host.to_owned() }
@@ -241,7 +311,7 @@ impl Args {
     /// The files of two hosts differ only in `node.id`.
     fn configuration(&self, cluster: ClusterId, hosts: &[String], node: NodeId) -> String {
         let is_v6 = hosts.iter().any(|it| it.parse::<Ipv6Addr>().is_ok());
-        let (all, joins) = (if is_v6 { "[::]" } else { "0.0.0.0" }, self.restore.is_some());
+        let (all, joins) = (if is_v6 { "[::]" } else { "0.0.0.0" }, self.has_old_log());
         let Ports { client, peer, admin, kafka, streams } = self.ports();
         let etc = if self.second { "/etc/loglog/second" } else { "/etc/loglog" };
         let member = |(id, host): (u32, &String)| {
@@ -251,11 +321,12 @@ impl Args {
             )
         };
         let nodes: String = (1..).zip(hosts).map(member).collect();
+        let data = data_dir(cluster);
         let mut text = format!(
             "# /usr/share/doc/loglog/default.toml explains every key.\n\n\
              [cluster]\nid = \"{cluster}\"\nnodes = [\n{nodes}]\njoin = {joins}\n\n\
              [node]\nid = {node}\n\n\
-             [data]\ndir = \"/var/lib/loglog/{cluster}\"\ncreate = false\n\n\
+             [data]\ndir = \"{data}\"\ncreate = false\n\n\
              [listen]\nclient = \"{all}:{client}\"\npeer = \"{all}:{peer}\"\n\
              admin = \"{all}:{admin}\"\n\n\
              [tls]\ndir = \"{etc}/tls\"\n\n\
@@ -297,8 +368,9 @@ impl Args {
     fn next_steps(&self, cluster: ClusterId, hosts: &[String], has_tier: bool) -> String {
         let dir = self.dir.display();
         let install = |host: &String| {
-            let flag = match (self.restore.is_some() && *host == hosts[0], has_tier) {
+            let flag = match (self.has_old_log() && *host == hosts[0], has_tier) {
                 (false, _) => "",
+                (true, _) if self.recover.is_some() => " --recover",
                 (true, false) => " --restore",
                 (true, true) => " --restore --from hold",
             };
@@ -315,9 +387,16 @@ impl Args {
             _ if self.like.is_some() => KEPT,
             _ => "",
         };
+        let archive = match self.archive.as_ref().filter(|_| self.has_old_log()) {
+            Some(url) => format!(
+                "The new archive is {url}. Keep the old one until `loglog archive check {url}` \
+                 says that it may go.\n\n"
+            ),
+            None => String::new(),
+        };
         format!(
             "{dir} has the files of cluster {cluster}. Keep it, and keep it secret: it has the keys.\n\n\
-             {unlimited}Install the package on each host, and run:\n\n{}\n\
+             {unlimited}{archive}Install the package on each host, and run:\n\n{}\n\
              Then check the cluster from here:\n\n  \
              export LOGLOG_ENDPOINTS={} LOGLOG_TLS={dir}/certs/admin\n  loglog status",
             hosts.iter().map(install).collect::<String>(),

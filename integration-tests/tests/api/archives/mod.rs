@@ -4,6 +4,7 @@ mod archive;
 mod copy;
 mod credentials;
 mod first_start;
+mod new_cluster;
 mod readers;
 mod signals;
 mod stores;
