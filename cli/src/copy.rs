@@ -143,7 +143,12 @@ async fn copy(address: &str, args: &Args, opened: &Opened, bar: &ProgressBar) ->
     };
     let (options, source) = notices.retry(Duration::MAX, open_source).await?;
     let mut left_out = LeftOut { source: source.clone(), address, told: BTreeSet::new() };
-    let target = notices.retry(Duration::MAX, async || to.connect().await).await?;
+    let open_target = async || {
+        let target = to.connect().await?;
+        Ok((target.cluster().await.map_err(|error| stop(&error))?, target))
+    };
+    let (target_id, target) = notices.retry(Duration::MAX, open_target).await?;
+    let stop_copy = |error| stop_copy(error, address, args, target_id);
     let copier = Copier::new(source, target, &args.name, options).await.map_err(stop_copy)?;
     let id = copier.source_id();
     if let Some(other) = opened.borrow_mut().insert(id, address.to_owned()) {
@@ -239,7 +244,8 @@ async fn options(source: &Client, args: &Args) -> Outcome<CopyOptions> {
     Ok(options)
 }
 
-fn stop_copy(error: CopyError) -> Stop {
+fn stop_copy(error: CopyError, source: &str, args: &Args, target_id: ClusterId) -> Stop {
+    let Args { name, target, .. } = args;
     match error {
         CopyError::Source(Error::Trimmed { offset, start }) => Stop::new(
             Exit::NotFound,
@@ -249,19 +255,24 @@ fn stop_copy(error: CopyError) -> Stop {
             ),
         ),
         CopyError::Source(error @ (Error::OtherHistory { .. } | Error::BeyondEnd { .. })) => {
-            let advice = "An archive may only lag: try again later. If the source was put back \
-                from a backup, continue with another --name, and with --from where that ended";
+            let advice = format!(
+                "An archive may only lag: try again later. If the source was put back from a \
+                 backup, run `loglog names release {name}/to-{target_id} --endpoints {source}`, \
+                 and continue under another name: `--name {name}/2 --from END`, with the offset \
+                 at which the backup ends"
+            );
             Stop::new(Exit::NotFound, format!("the source: {error}. {advice}"))
         }
         CopyError::Source(error) => stop(&error).after("the source: "),
         CopyError::Target(error) => stop(&error).after("the target: "),
-        CopyError::PositionLost { .. } => Stop::failed(format!(
-            "{error}. Continue with --from OFFSET (docs/operations/archives.md#restore)"
+        CopyError::PositionLost { cursor } => Stop::failed(format!(
+            "{error}. Continue with --from {cursor} if the target has those entries, or else with \
+             the source's offset of the first one that it lacks"
         )),
         CopyError::SourceRestored { ref writer, last } => Stop::failed(format!(
-            "{error}. Run `loglog names release {writer}` on the target, and continue with --from \
-             {last}, or from the end of the restore if that is lower. If that other log is still \
-             in use, copy this one under another --name instead"
+            "{error}. Run `loglog names release {writer} --endpoints {target}`, and continue with \
+             --from {last} or, if the restore has printed a lower end, with that. If the old log \
+             is still in use, copy this one under another --name instead"
         )),
         CopyError::Circle { end, .. } => Stop::failed(format!(
             "{error}. Copy in one direction only. To turn a copy round, stop the opposite copier, \

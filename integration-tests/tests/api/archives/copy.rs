@@ -44,12 +44,33 @@ fn s45_a_target_without_a_position_neither_skips_nor_doubles() {
     let old = format!("copy/{old_id}");
     for from in ["start", "end", &ends[0].to_string()] {
         let said = run!(1, "copy {} {to} --once --from {from}", source.address());
-        assert!(said.contains(&format!("release {old}`")), "{said}");
+        assert!(said.contains(&format!("release {old} --endpoints {to}`")), "{said}");
     }
     run!(0, "names release {old} --endpoints {to}");
-    assert!(run!(1, "copy {} {to} --once", source.address()).contains("a log was restored"));
+    let said = run!(1, "copy {} {to} --once", source.address());
+    assert!(said.contains("a log was restored"), "{said}");
     run!(0, "copy {} {to} --once --from {}", source.address(), ends[1]);
     assert!(numbers(&core).into_iter().eq(3..9));
+}
+
+#[test]
+fn s45_a_copy_of_a_restored_backup_continues_by_the_commands_in_its_message() {
+    let dir = Scratch::new();
+    let ((source, edge), (target, core)) = (dir.node("edge", &[]), dir.node("core", &[]));
+    let (to, end) = (target.address(), append(&edge, 0..3));
+    run!(0, "copy {} {to} --once", source.address());
+    run!(0, "backup {} {}", dir.path("edge"), dir.path("backup"));
+    append(&edge, 3..6);
+    run!(0, "copy {} {to} --once", source.address());
+    let (source, edge) = dir.node("backup", &[]);
+    append(&edge, 6..12);
+    let said = run!(6, "copy {} {to} --once", source.address());
+    let [_, release, _, flags, _] = said.split('`').collect::<Vec<_>>()[..] else {
+        panic!("{said}")
+    };
+    run!(0, "{}", release.trim_start_matches("loglog "));
+    run!(0, "copy {} {to} --once {}", source.address(), flags.replace("END", &end.to_string()));
+    assert!(numbers(&core).into_iter().eq(0..12));
 }
 
 /// Regression: two such sources shared a writer, so the target got half of the entries.
