@@ -35,7 +35,8 @@ pub enum GatewayError {
     Store(#[from] StoreError),
     #[error(
         "the store in {DATA} was made from another log, or the log was put back from a copy: \
-         check --endpoints, or start with an empty folder"
+         check --endpoints. After a restore, start the gateway again. If this error stays, start \
+         it with an empty folder"
     )]
     OtherLog,
     #[error(
@@ -73,6 +74,7 @@ impl GatewayError {
             Self::Log(cause) if cause.is_retryable() => Remedy::Wait,
             Self::Log(loglog_client::Error::Trimmed { .. }) => Remedy::NewStore(Fault::Trimmed),
             Self::Store(StoreError::Damaged(_)) => Remedy::NewStore(Fault::Damaged),
+            Self::OtherLog => Remedy::NewStoreIfRestored,
             _ => Remedy::Operator,
         }
     }

@@ -269,8 +269,12 @@ impl Life for Running<'_> {
         folder.build(log, options.no_topics_trimmed, &service.logger).await
     }
 
-    fn has_store(&self) -> bool {
-        self.0.folder.has_store()
+    fn folder(&self) -> &loglog_gateway::shell::folder::Folder {
+        self.0.folder.files()
+    }
+
+    fn log(&self) -> &Client {
+        &self.0.log
     }
 
     async fn serve(&mut self, (store, replica): Self::Store) -> GatewayError {

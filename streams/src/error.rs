@@ -37,7 +37,8 @@ pub enum GatewayError {
     DamagedStreams { paths: Vec<String> },
     #[error(
         "the store in {DATA} was made from another log, or the log was put back from a copy: \
-         check --endpoints, or start with an empty folder"
+         check --endpoints. After a restore, start the gateway again. If this error stays, start \
+         it with an empty folder"
     )]
     OtherLog,
     #[error(

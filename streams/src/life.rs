@@ -47,6 +47,7 @@ impl Life for Runner<'_> {
             GatewayError::Log(Error::Trimmed { .. }) => Remedy::NewStore(Fault::Trimmed),
             GatewayError::Store(StoreError::Damaged(_)) => Remedy::NewStore(Fault::Damaged),
             GatewayError::Outdated => Remedy::NewStore(Fault::Outdated),
+            GatewayError::OtherLog => Remedy::NewStoreIfRestored,
             _ => Remedy::Operator,
         }
     }
@@ -95,8 +96,12 @@ impl Life for Runner<'_> {
         Ok((Arc::new(blocking(replacing).await?), at))
     }
 
-    fn has_store(&self) -> bool {
-        self.folder.has_store()
+    fn folder(&self) -> &Folder {
+        &self.folder
+    }
+
+    fn log(&self) -> &Client {
+        &self.log
     }
 
     async fn serve(&mut self, start: Start) -> GatewayError {

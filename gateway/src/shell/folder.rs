@@ -1,16 +1,21 @@
 //! A gateway's `--data`: one store, and drafts that are to replace it.
 
 use std::fs::{self, File, TryLockError};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-use loglog_platform::private;
+use loglog_client::ClusterId;
+use loglog_platform::{private, text};
 
 use super::setting::is_daemon;
 use crate::error::StoreError;
 
 /// An empty file that exists while an erasure is unfinished.
 const ERASING: &str = "erasing";
+/// Has the id of the cluster that a separate program has last served from this folder.
+const CLUSTER: &str = "cluster";
+/// A separate program's store from before the last restore of its log.
+const BEFORE_RESTORE: &str = "store.old";
 
 /// No other gateway can use the folder while this lives.
 pub struct Folder {
@@ -71,6 +76,23 @@ impl Folder {
         }
     }
 
+    pub(super) fn note_cluster(&self, cluster: ClusterId) -> io::Result<()> {
+        if self.noted_cluster() == Some(cluster) {
+            return Ok(());
+        }
+        writeln!(private::replace(&self.file.with_file_name(CLUSTER))?, "{cluster}")
+    }
+
+    pub(super) fn noted_cluster(&self) -> Option<ClusterId> {
+        text::read(&self.file.with_file_name(CLUSTER), 64).ok()?.trim().parse().ok()
+    }
+
+    /// [Keeps](Self::keep_store) the store, which may have data that the restored log has lost.
+    pub(super) fn keep_store_from_before_restore(&self) -> Result<PathBuf, StoreError> {
+        unless_missing(fs::remove_file(self.file.with_file_name(BEFORE_RESTORE)))?;
+        self.keep_store(BEFORE_RESTORE)
+    }
+
     /// Notes that the store is to move into a new file, so that a restart does not forget it.
     ///
     /// # Errors
@@ -91,10 +113,11 @@ impl Folder {
         self.file.with_file_name(ERASING).exists()
     }
 
-    /// Ends an erasure, and removes the folder that a daemon has set aside. What lies beside the
-    /// folder of a separate program is the operator's. A [kept](Self::keep_store) store stays,
+    /// Ends an erasure, and removes what was set aside after a restore. What lies beside the folder
+    /// of a separate program is the operator's. Any other [kept](Self::keep_store) store stays,
     /// since it may have the only copy of some data.
     pub fn end_erasure(&self) -> Result<(), StoreError> {
+        unless_missing(fs::remove_file(self.file.with_file_name(BEFORE_RESTORE)))?;
         if is_daemon()
             && let Some(dir) = self.file.parent()
         {

@@ -35,6 +35,10 @@ impl Folder {
         folder::Folder::lock(path, FILE, DRAFT_PREFIX).map(Arc::new).map(Self)
     }
 
+    pub(crate) fn files(&self) -> &folder::Folder {
+        &self.0
+    }
+
     pub(crate) fn has_store(&self) -> bool {
         self.0.has_store()
     }

@@ -10,7 +10,7 @@ use loglog_integration_tests::{Daemon, DaemonOptions, http, until};
 use tempfile::TempDir;
 
 use crate::kit::access::Certs;
-use crate::kit::gateway::{DEADLINE, Gateway, TEXT, program};
+use crate::kit::gateway::{DEADLINE, Gateway, TEXT, loglog, program};
 use crate::kit::kafka::scene::Scene;
 use crate::kit::kafka::wire::{Connection, batch, record, records};
 
@@ -92,7 +92,8 @@ impl Site {
     }
 
     fn store(&self, data: &str) -> PathBuf {
-        fs::read_dir(self.dir.path().join(data)).unwrap().next().unwrap().unwrap().path()
+        let files = fs::read_dir(self.dir.path().join(data)).unwrap();
+        files.map(|it| it.unwrap().path()).find(|it| !it.ends_with("cluster")).unwrap()
     }
 
     /// Appends users' entries, and trims as far as it may, until all before this call is gone.
@@ -168,6 +169,29 @@ fn the_store_of_another_log_is_refused_and_stays() {
         assert!(refusal.contains("made from another log"), "{refusal}");
         assert!(block_on(other.log.names()).unwrap().is_empty());
         assert_eq!(kind.read(&site.start("a", "").unwrap()), "one");
+    });
+}
+
+#[test]
+fn the_store_is_set_aside_after_a_recovery_and_after_a_restored_backup() {
+    for_both(|kind| {
+        let site = Site::new(kind);
+        let dir = site.dir.path();
+        let gateway = site.start("a", "").unwrap();
+        kind.write(&gateway, "one");
+        loglog(dir, "backup node backup");
+        loglog(dir, "recover backup recovered");
+        stop(gateway);
+        for data in ["backup", "recovered"] {
+            let gateway = site.start(&format!("for-{data}"), "").unwrap();
+            kind.write(&gateway, " lost");
+            stop(gateway);
+            let options = DaemonOptions::new(program("loglogd"), dir.join(data));
+            let node = options.set("listen.peer=").start();
+            let gateway = kind.launch(dir, node.address(), &format!("--data for-{data}")).unwrap();
+            assert_eq!(kind.read(&gateway), "one");
+            assert!(dir.join(format!("for-{data}/store.old")).exists());
+        }
     });
 }
 
