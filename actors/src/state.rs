@@ -10,7 +10,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
-use loglog_proto::NodeId;
+use loglog_core::log::retention::Stops;
+use loglog_proto::archives::{self, ArchiveLimit};
+use loglog_proto::{NodeId, Offset};
 use loglog_runtime::faults::Faults;
 use loglog_runtime::registry::Registry;
 
@@ -94,5 +96,31 @@ impl NodeState {
 
     pub(crate) fn set_serving(&self, is_serving: bool) {
         self.is_serving.store(is_serving, Ordering::Relaxed);
+    }
+
+    fn voters(&self) -> Vec<NodeId> {
+        let membership = self.identity.get().and_then(|it| it.membership());
+        membership.iter().flat_map(|it| &it.voters).map(|it| it.id.node()).collect()
+    }
+
+    /// The positions of archives that [count](archives::counted).
+    pub(crate) fn positions(&self) -> Vec<(Offset, String)> {
+        let all = self.view.positions();
+        let counted =
+            archives::counted(all.iter().map(|(name, at)| (*at, &**name)), &self.voters());
+        counted.into_iter().map(|(at, name)| (at, name.to_owned())).collect()
+    }
+
+    /// Where this node would stop trims for the sake of archives (S44).
+    pub(crate) fn archive_limit(&self) -> Option<ArchiveLimit> {
+        let all = self.view.positions();
+        let all = all.iter().map(|(name, at)| (*at, &**name));
+        ArchiveLimit::of_leader(all, &self.voters(), self.view.start(), self.parts.position())
+    }
+
+    /// A trim is rounded down to these, and consensus refuses one that passes them.
+    pub(crate) fn trim_stops(&self) -> Stops {
+        let hold = self.view.holds().first().map(|(hold, _)| *hold);
+        Stops { hold, archive: self.archive_limit().map(|it| it.offset) }
     }
 }

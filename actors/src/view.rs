@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use loglog_core::log::names::{Cursor, HoldSet, NamedWriters};
+use loglog_core::log::names::{Cursor, HoldSet, NamedWriters, Positions};
 use loglog_core::log::retention::Overdue;
 use loglog_core::{Committed, ConsensusStatus, PeerProgress, Role};
 use loglog_proto::error::{Code, Refusal};
@@ -84,7 +84,7 @@ pub struct LogView {
     is_overdue: AtomicBool,
     /// With the cursor that is furthest behind.
     names: Mutex<(NamedWriters, Option<Cursor>)>,
-    holds: Mutex<HoldSet>,
+    holds: Mutex<(HoldSet, Positions)>,
     overdue: Mutex<Overdue>,
     cursors: Mutex<Option<Arc<CursorSnapshot>>>,
     /// `grown` is notified when more than this is committed; 0 while nobody waits.
@@ -275,7 +275,11 @@ impl LogView {
     }
 
     pub(crate) fn holds(&self) -> HoldSet {
-        Arc::clone(&self.holds.lock())
+        Arc::clone(&self.holds.lock().0)
+    }
+
+    pub(crate) fn positions(&self) -> Positions {
+        Arc::clone(&self.holds.lock().1)
     }
 
     pub(crate) fn overdue(&self) -> Overdue {
@@ -291,8 +295,9 @@ impl LogView {
         writers: &NamedWriters,
         slowest: Option<&Cursor>,
         holds: &HoldSet,
+        positions: &Positions,
     ) {
-        *self.holds.lock() = Arc::clone(holds);
+        *self.holds.lock() = (Arc::clone(holds), Arc::clone(positions));
         *self.names.lock() = (Arc::clone(writers), slowest.cloned());
     }
 

@@ -137,7 +137,7 @@ class Pins(Case):
         self.cluster.loglog("append", input="mine\n")
         self.user.create("clicks", retention_bytes=1)
         until("the warning", lambda: self.pass_records() or "another" in status(self.cluster))
-        await_status(self.cluster, "full within", "[keep]", "loglog trim", "second cluster")
+        await_status(self.cluster, "full within", "[keep]", "loglog trim", "archive.url")
 
     def test_policy_6_clean_erases_deleted_data_up_to_a_users_entry(self):
         for name in "kept", "secret":

@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::archives::{ArchiveLimit, is_position};
 use crate::position::Offset;
 
 /// Asks the leader for the holds, or changes one. The answer is [`Holds`].
@@ -64,8 +65,15 @@ pub struct Holds {
     /// Where the last user's entry ends that lies before `retention_start`.
     pub overdue_users_end: Offset,
     /// The lowest offsets at which readers have saved cursors without a hold, each with one of
-    /// their names. There are at most [`SAVED_CURSORS_TOLD`].
+    /// their names. An archive's position hides no other cursor. There are at most
+    /// [`SAVED_CURSORS_TOLD`].
     pub saved_cursors: Vec<(Offset, String)>,
+    /// Whether the leader stops trims at the positions of archives, as it does from 0.4.0 on.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub guards_archives: bool,
+    /// Where it stops them, if the log has an archive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub archive_limit: Option<ArchiveLimit>,
 }
 
 /// Trims bring idle cursors together, so few offsets tell which reader may hold up the next one.
@@ -94,6 +102,12 @@ impl Holds {
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&HeldCursor> {
         self.holds.iter().find(|it| it.name == name)
+    }
+
+    /// Whether an archive has a position in the log.
+    #[must_use]
+    pub fn has_archive(&self) -> bool {
+        self.archive_limit.is_some() || self.saved_cursors.iter().any(|it| is_position(&it.1))
     }
 }
 

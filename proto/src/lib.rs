@@ -4,6 +4,7 @@
 //! This crate is internal and makes no promise: any version may change it. Use `loglog-client`,
 //! which exports the types that a program needs. Those types keep the promise of that crate.
 
+pub mod archives;
 pub mod certificates;
 pub mod check;
 pub mod codec;
@@ -12,6 +13,7 @@ pub mod error;
 mod floats;
 pub mod frame;
 pub mod gather;
+pub mod growth;
 pub mod header;
 pub mod health;
 pub mod holds;

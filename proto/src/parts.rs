@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::archives::is_position;
 use crate::health::Trouble;
 use crate::position::Offset;
 use crate::versions::LEVELS;
@@ -134,7 +135,7 @@ impl PartKind {
         match cursor {
             "kafka/checkpoint" => Some(Self::Kafka),
             "streams/checkpoint" => Some(Self::Streams),
-            _ => cursor.starts_with("archive/").then_some(Self::Archive),
+            _ => is_position(cursor).then_some(Self::Archive),
         }
     }
 

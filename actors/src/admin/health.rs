@@ -10,6 +10,7 @@ use std::time::Instant;
 use loglog_core::ConsensusStatus;
 use loglog_core::consensus::{MemberRole, silent_voter};
 use loglog_proto::NodeId;
+use loglog_proto::archives::is_position;
 use loglog_proto::health::Trouble;
 use loglog_proto::parts::PartKind;
 use loglog_proto::peer::SilentVoter;
@@ -17,6 +18,7 @@ use loglog_proto::response::Severity;
 use loglog_runtime::backoff::Restart;
 use serde::Serialize;
 
+use crate::parts::backlog::Facts;
 use crate::state::NodeState;
 
 /// Cursors listed with one code. Each is a series of a metric, and a log has thousands.
@@ -127,15 +129,38 @@ fn add_those_of_the_log(state: &NodeState, troubles: &mut Vec<Trouble>) -> bool 
 
 /// On the leader: what needs attention among the gateways and archivers of the log.
 fn reported(state: &NodeState, own_parts: &[(&str, Trouble)]) -> Vec<Trouble> {
-    let holds = state.view.holds();
-    let kinds = holds.iter().filter_map(|(_, name)| PartKind::of(name));
-    // A gateway that starts or fails here is not missing, and its own trouble has the cure.
-    let kinds = kinds.filter(|kind| own_parts.iter().all(|(name, _)| *name != kind.section()));
-    state.roster.get(&state.view).map_or_else(Vec::new, |mut it| it.troubles(kinds, Instant::now()))
+    let Some(mut roster) = state.roster.get(&state.view) else { return Vec::new() };
+    let (holds, positions, now) = (state.view.holds(), state.positions(), Instant::now());
+    let held = holds.iter().map(|(_, name)| &**name);
+    let mut expected: Vec<_> = held.chain(positions.iter().map(|(_, name)| &**name)).collect();
+    // A part that starts or fails here is not missing, and its own trouble has the cure.
+    expected.retain(|cursor| {
+        let is_here = !is_position(cursor) || state.parts.position() == Some(cursor);
+        let section = PartKind::of(cursor).filter(|_| is_here).map(PartKind::section);
+        own_parts.iter().all(|(name, _)| Some(*name) != section)
+    });
+    let mut troubles = roster.troubles(&expected, now);
+    troubles.extend(backlog_facts(state).and_then(|facts| roster.backlog(&facts, now)));
+    troubles
 }
 
-/// A part's cursor stands for a backup or for a gateway's data, so nobody is told to release it.
-/// The part may run, start or be restarted where this node does not see it.
+fn backlog_facts(state: &NodeState) -> Option<Facts> {
+    let (view, identity, limit) = (&state.view, state.identity.get()?, state.archive_limit());
+    let (overdue, start) = (view.overdue(), view.start());
+    let is_trimmed = overdue.has_limit || !view.holds().is_empty();
+    let archived = limit.as_ref().filter(|_| is_trimmed).map_or(start, |it| it.offset);
+    let free = view.available().saturating_sub(identity.free_min.unwrap_or(0));
+    Some(Facts {
+        limit,
+        end: view.committed(),
+        segment_bytes_max: identity.segment_bytes_max,
+        is_overdue: overdue.waits_for_archive,
+        room: free.saturating_add(archived.get().saturating_sub(start.get())),
+    })
+}
+
+/// A part's cursor stands for a gateway's data, so nobody is told to release it. The part may run,
+/// start or be restarted where this node does not see it.
 fn cure_of_part(cursor: &str) -> Option<String> {
     Some(format!(
         "let its {} catch up, and start or mend it if it does not work. If you no longer use it, \
@@ -159,7 +184,8 @@ fn lost_cursors(state: &NodeState) -> Vec<Trouble> {
     let others = snapshot.iter().flat_map(|snapshot| {
         snapshot.cursors.iter().take_while(|(offset, _)| *offset < snapshot.start)
     });
-    let others = others.map(|(_, name)| name).filter(|name| **name != slowest);
+    let others =
+        others.map(|(_, name)| name).filter(|name| **name != slowest && !is_position(name));
     let lost = [&slowest].into_iter().chain(others).take(CURSORS_MAX).map(|cursor| {
         let subject = format!("cursor '{}'", cursor.escape_debug());
         let cure = cure_of_part(cursor);

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use loglog_proto::parts::{PartKind, PartStatus, ReplicaReport, service_of};
+use loglog_proto::parts::{PartStatus, ReplicaReport, service_of};
+use loglog_proto::urls::shown_cursor;
 use serde::Serialize;
 
 use crate::state::NodeState;
@@ -73,17 +74,12 @@ pub(super) fn reported(state: &NodeState) -> Option<Vec<PartStatus>> {
 /// On the leader: the committed bytes that each archive lacks, by its cursor. Without a report that
 /// can be a segment too much, since the cursor stays at a segment's base.
 pub(super) fn archive_lags(state: &NodeState) -> BTreeMap<String, u64> {
-    let Some((parts, snapshot)) = reported(state).zip(state.view.cursors()) else {
-        return BTreeMap::new();
-    };
-    let archives =
-        snapshot.cursors.iter().filter(|it| PartKind::of(&it.1) == Some(PartKind::Archive));
-    let lags = archives.map(|(cursor, name)| {
-        let told = parts.iter().filter(|it| it.report.cursor == **name).map(|it| it.report.offset);
-        (
-            name.to_string(),
-            snapshot.committed.get().saturating_sub(told.fold(*cursor, Ord::max).get()),
-        )
+    let Some(parts) = reported(state) else { return BTreeMap::new() };
+    let (positions, end) = (state.positions(), state.view.committed());
+    let lags = positions.iter().map(|(position, name)| {
+        let told = parts.iter().filter(|it| it.report.cursor == *name).map(|it| it.report.offset);
+        let archived = told.fold(*position, Ord::max);
+        (shown_cursor(name).into_owned(), end.get().saturating_sub(archived.get()))
     });
     lags.collect()
 }

@@ -78,11 +78,11 @@ pub(super) fn check_leads(view: &LogView, identity: &SharedIdentity) -> Result<(
 }
 
 /// The order to trim what lies before an offset, unless `keep.never_before` protects it (S43). It
-/// stops at the lowest hold (S47).
+/// stops at the lowest hold (S47), and at what an archive lacks (S44).
 async fn trim(before: Offset, owner: Owner, services: &Services) -> Result<AdminRequest, Refusal> {
     let turn = Some((&services.trim_searches, owner));
     let end = services.state.view.committed();
-    let hold = services.state.view.holds().first().map(|(hold, _)| *hold);
+    let hold = services.state.trim_stops().lowest();
     let Some(age) = services.never_before else {
         return services.with_log(turn, end, move |log| log.trim_within(before, hold).0).await;
     };

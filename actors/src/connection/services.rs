@@ -15,13 +15,13 @@ use loglog_core::log::retention::CommittedLog;
 use loglog_core::{ConsensusStatus, Role};
 use loglog_ingress::Owner;
 use loglog_ingress::seldom::Seldom;
-use loglog_proto::Offset;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::health::Trouble;
 use loglog_proto::manage::Managed;
 use loglog_proto::response::{
     ActorStatus, MemberAddress, ResponseBody, Status, Welcome, WireLimits,
 };
+use loglog_proto::{Offset, Term};
 use loglog_runtime::handle::Handle;
 use loglog_runtime::workers;
 use loglog_storage::Member;
@@ -51,14 +51,18 @@ pub struct Surveys(Mutex<Option<Survey>>);
 #[derive(Clone, Debug)]
 struct Survey {
     made: Instant,
+    /// The node's role and term at that time. Only a leader's health covers the parts of the log.
+    standing: Option<(Role, Term)>,
     actors: Vec<ActorStatus>,
     health: Health,
 }
 
 impl Surveys {
-    fn of(&self, state: &NodeState) -> Survey {
+    fn of(&self, state: &NodeState, consensus: Option<ConsensusStatus>) -> Survey {
+        let standing = consensus.map(|it| (it.role, it.term));
+        let is_fresh = |it: &&Survey| it.standing == standing && it.made.elapsed() < SURVEY_FRESH;
         let mut last = self.0.lock();
-        if let Some(survey) = last.as_ref().filter(|last| last.made.elapsed() < SURVEY_FRESH) {
+        if let Some(survey) = last.as_ref().filter(is_fresh) {
             return survey.clone();
         }
         let actors = state.registry.snapshot_of(|actor| actor.kind != CONNECTION).into_iter();
@@ -73,7 +77,7 @@ impl Surveys {
             last_panic: actor.last_panic.map(|panic| panic.to_string()),
         });
         let (made, health) = (Instant::now(), health::ready(state));
-        last.insert(Survey { made, actors: actors.collect(), health }).clone()
+        last.insert(Survey { made, standing, actors: actors.collect(), health }).clone()
     }
 }
 
@@ -187,7 +191,7 @@ impl Services {
     pub(crate) fn status(&self) -> (Status, Vec<Trouble>) {
         let consensus = self.state.view.consensus();
         let role = role(consensus);
-        let Survey { actors, health, .. } = self.surveys.of(&self.state);
+        let Survey { actors, health, .. } = self.surveys.of(&self.state, consensus);
         let status = Status {
             version: self.state.version.to_owned(),
             level: self.identity.levels().oldest,

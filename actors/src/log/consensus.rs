@@ -271,6 +271,7 @@ impl Actor for Consensus {
             self.core.named_writers(),
             self.core.slowest_cursor(),
             self.core.hold_set(),
+            self.core.positions(),
         );
         self.parts.view.publish_users_end(self.core.users_end());
         self.turn(ctx);
@@ -377,6 +378,7 @@ impl Consensus {
                     self.core.named_writers(),
                     self.core.slowest_cursor(),
                     self.core.hold_set(),
+                    self.core.positions(),
                 );
                 parts.view.publish_users_end(self.core.users_end());
                 parts.view.publish_committed(committed);

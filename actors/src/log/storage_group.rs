@@ -77,6 +77,8 @@ pub(crate) struct GroupParts {
     /// Where this node is reached by peers and clients, if that is not as its
     /// cluster was configured.
     pub(crate) here: Option<(Reached, Reached)>,
+    /// See [`Part::position`](crate::Part::position).
+    pub(crate) own_position: Option<String>,
     pub(crate) slot: ConsensusSlot,
     pub(crate) view: Arc<LogView>,
     pub(crate) measures: Arc<Measures>,
@@ -309,7 +311,7 @@ impl StorageGroup {
         let (peers, damage_check) = parts.peers.clone().expect("the peers are known");
         // A snapshot may have changed them.
         peers.links.follow(&meta.state().membership);
-        let here = parts.here.clone();
+        let (here, own_position) = (parts.here.clone(), parts.own_position.clone());
         let recovery = Recovery {
             meta: meta.state().clone(),
             mark: meta.mark(),
@@ -385,6 +387,9 @@ impl StorageGroup {
                 core.set_available(available);
                 if let Some((peer, client)) = here {
                     core.set_addresses(peer, client);
+                }
+                if let Some(name) = own_position {
+                    core.set_own_position(name);
                 }
                 Consensus::new(core, meta, consensus_parts)
             },

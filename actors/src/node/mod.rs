@@ -680,6 +680,7 @@ impl Node {
             upload_bytes: Arc::clone(&upload_bytes),
             peers: None,
             here: None,
+            own_position: state.parts.position().map(str::to_owned),
             slot: slot.clone(),
             view: Arc::clone(&view),
             measures: Arc::clone(&measures),

@@ -79,10 +79,6 @@ async fn run(keep: Keep, services: Arc<Services>, log: Logger) {
     let (mut retention, view) = (None, &services.state.view);
     let started = Instant::now();
     let mut advised = false;
-    // A new archiver saves its cursor first.
-    while services.state.parts.is_preparing() {
-        sleep(INTERVAL).await;
-    }
     loop {
         match trim(&mut retention, &mut advised, keep, started, &services, &log).await {
             Ok(Some(full_at)) => drop(timeout(INTERVAL, view.committed_beyond(full_at)).await),
@@ -125,8 +121,8 @@ async fn trim(
     retention.set_log_ahead(known.log_ahead_ms.is_some() && known.level >= CLOCK_READINGS);
     let (holds, mut names) = (view.holds(), known.names.clone());
     names.retain(|it| holds.iter().all(|(_, held)| **held != it.name));
-    let lowest_hold = holds.first().map(|(hold, _)| *hold);
-    let planning = move |log| (retention.plan(&log, now, &names, lowest_hold, is_full), retention);
+    let stops = services.state.trim_stops();
+    let planning = move |log| (retention.plan(&log, now, &names, stops, is_full), retention);
     let (Plan { trim, hold, holding, overdue, full_at, is_overdue }, retention) =
         services.with_log(None, end, planning).await?;
     *remembered = Some(retention);

@@ -3,12 +3,12 @@
 //!
 //! Keeps:  no failure of a part ends the node, or makes it unready.
 
+pub(crate) mod backlog;
 mod keeper;
 pub(crate) mod roster;
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use futures_util::future::{BoxFuture, LocalBoxFuture, join_all};
@@ -61,7 +61,13 @@ pub trait Part: fmt::Debug + Send + Sync {
         Box::pin(async { Ok(None) })
     }
 
-    /// What must be done before any part runs, and before this node trims.
+    /// The name of the archive's position that it keeps. This node trims nothing while the log
+    /// lacks that cursor, so the part must save it again after a failure or a release.
+    fn position(&self) -> Option<&str> {
+        None
+    }
+
+    /// What must be done before any part runs.
     fn prepare(&self, _host: Host) -> LocalBoxFuture<'_, ()> {
         Box::pin(async {})
     }
@@ -159,7 +165,6 @@ impl Hosted {
 /// The parts of one node.
 pub(crate) struct Parts {
     all: Vec<Arc<Hosted>>,
-    is_preparing: AtomicBool,
 }
 
 impl Parts {
@@ -174,11 +179,12 @@ impl Parts {
             console: Mutex::default(),
         };
         let all = parts.iter().map(hosted).map(Arc::new).collect();
-        Self { all, is_preparing: AtomicBool::new(!parts.is_empty()) }
+        Self { all }
     }
 
-    pub(crate) fn is_preparing(&self) -> bool {
-        self.is_preparing.load(Relaxed)
+    /// See [`Part::position`].
+    pub(crate) fn position(&self) -> Option<&str> {
+        self.all.iter().find_map(|it| it.part.position())
     }
 
     /// Prepares the parts one after the other, and gives each an actor on `thread`.
@@ -202,7 +208,6 @@ impl Parts {
             }
         };
         let _ = timeout(PREPARE_TIMEOUT, preparing).await;
-        state.parts.is_preparing.store(false, Relaxed);
         for hosted in &state.parts.all {
             Keeper::spawn(host(hosted), &state.faults, &supervisor, &thread);
         }

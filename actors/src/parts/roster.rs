@@ -1,10 +1,12 @@
 //! What the leader has heard from the log's gateways, archivers and replicas, wherever they run.
 //!
-//! It is kept in memory alone. A new leader knows from the holds which gateways should report.
+//! It is kept in memory alone. A new leader knows from the holds and the positions of archives who
+//! should report. Until they have, it does not know whether they are well, and says so.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use loglog_proto::archives;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::health::Trouble;
 use loglog_proto::parts::{PartKind, PartReport, PartStatus, service_of};
@@ -12,6 +14,7 @@ use loglog_proto::response::Severity;
 use loglog_proto::{Offset, Term};
 use parking_lot::{Mutex, MutexGuard};
 
+use super::backlog::{Backlog, Facts};
 use crate::view::LogView;
 
 /// Five reports in a row are missing.
@@ -43,8 +46,9 @@ impl SharedRoster {
 pub(crate) struct Roster {
     /// By cursor, instance and host.
     parts: BTreeMap<(String, String, String), Heard>,
-    /// Since when each kind of gateway that has a hold has been without a report.
-    missed_since: BTreeMap<PartKind, Instant>,
+    /// Since when each expected cursor has been without a report.
+    missed_since: BTreeMap<String, Instant>,
+    backlog: Backlog,
     /// The holds of the services that exist.
     services: BTreeSet<String>,
 }
@@ -85,8 +89,8 @@ impl Roster {
         now: Instant,
     ) -> Result<(), Refusal> {
         self.forget(now);
-        if let Some(kind) = PartKind::of(&report.cursor) {
-            self.missed_since.insert(kind, now);
+        if let Some(since) = self.missed_since.get_mut(&report.cursor) {
+            *since = now;
         }
         let key = (report.cursor.clone(), report.instance.clone(), host.clone());
         let first = self.parts.remove(&key).map_or(now, |it| it.first);
@@ -139,34 +143,74 @@ impl Roster {
         self.parts.values().map(status).collect()
     }
 
-    /// All that needs attention. `expected` are the kinds of gateways whose data the log holds.
-    pub(crate) fn troubles(
-        &mut self,
-        expected: impl Iterator<Item = PartKind>,
-        now: Instant,
-    ) -> Vec<Trouble> {
-        let mut troubles = Vec::new();
-        for kind in expected {
-            if now - *self.missed_since.entry(kind).or_insert(now) > SILENT_AFTER {
+    /// Whether an archive's position keeps the log.
+    pub(crate) fn backlog(&mut self, facts: &Facts, now: Instant) -> Option<Trouble> {
+        let works = facts.limit.as_ref().is_some_and(|limit| {
+            let mut archivers = self.with_cursor(&limit.position).filter(|it| !it.is_silent(now));
+            archivers
+                .any(|it| it.status.report.troubles.iter().all(|it| it.code != "archive_behind"))
+        });
+        self.backlog.trouble(facts, works, now)
+    }
+
+    fn with_cursor(&self, cursor: &str) -> impl Iterator<Item = &Heard> {
+        self.parts.values().filter(move |it| it.status.report.cursor == cursor)
+    }
+
+    /// What is wrong if no part reports for this hold of gateways or this archive's position.
+    fn absence(&mut self, cursor: &str, now: Instant) -> Option<Trouble> {
+        let kind = PartKind::of(cursor)?;
+        let last = self.with_cursor(cursor).map(|it| it.last).max();
+        let since = *self.missed_since.entry(cursor.to_owned()).or_insert(last.unwrap_or(now));
+        let (is_archive, is_late) = (kind == PartKind::Archive, now - since > SILENT_AFTER);
+        let subject = if is_archive { archives::shown(cursor) } else { kind.to_string() };
+        Some(match (last, is_late) {
+            (Some(_), false) => return None,
+            (None, false) => {
+                let who =
+                    if is_archive { format!("archiver of {subject}") } else { kind.to_string() };
+                let problem = format!(
+                    "no {who} has reported to this leader since its election or the last stop"
+                );
+                Trouble::warning("part_unheard", subject, problem, "wait a few seconds")
+            }
+            // That archiver is named as silent.
+            (Some(_), true) if is_archive => return None,
+            (None, true) if is_archive => {
+                let problem =
+                    format!("no archiver fills {subject}, and no trim removes what it lacks");
+                Trouble::warning("archiver_missing", subject, problem, archives::cure(cursor))
+            }
+            (_, true) => {
                 // One may start where this node does not see it, so no release is advised.
                 let cure = format!(
                     "start one, as with {}.listen, or mend the one that does not serve. If you no \
                      longer use it, see docs/operations/troubleshooting.md",
                     kind.section()
                 );
-                troubles.push(Trouble::error(
-                    "gateway_missing",
-                    kind,
-                    format!("no {kind} runs"),
-                    cure,
-                ));
+                Trouble::error("gateway_missing", subject, format!("no {kind} runs"), cure)
             }
-        }
+        })
+    }
+
+    /// All that needs attention. `expected` are the log's holds, and the positions that count.
+    pub(crate) fn troubles(&mut self, expected: &[&str], now: Instant) -> Vec<Trouble> {
+        self.forget(now);
+        self.missed_since.retain(|cursor, _| expected.contains(&cursor.as_str()));
+        // Nobody waits for the archiver of a removed node, or of an archive that was forgotten.
+        self.parts.retain(|(cursor, ..), it| {
+            !archives::is_position(cursor) || !it.is_silent(now) || expected.contains(&&**cursor)
+        });
+        let mut troubles: Vec<_> = expected.iter().filter_map(|it| self.absence(it, now)).collect();
         // What a silent part has said last may be over. But a program ends with its replica's error.
         let is_over = |it: &PartStatus| it.is_silent && service_of(&it.report.cursor).is_none();
         let (silent, heard): (Vec<_>, Vec<_>) = self.list(now).into_iter().partition(is_over);
         troubles.extend(silent.iter().map(|part| {
-            let cure = "start it again, and read its log";
+            let cure = if archives::is_position(&part.report.cursor) {
+                archives::cure(&part.report.cursor)
+            } else {
+                "start it again, and read its log".to_owned()
+            };
             Trouble::warning("part_silent", part, format!("{part} is silent"), cure)
         }));
         troubles.extend(told_by(&heard));
@@ -224,8 +268,7 @@ mod tests {
         }
 
         fn trouble(&mut self, second: u64, holds: &[&str]) -> String {
-            let kinds = holds.iter().filter_map(|it| PartKind::of(it));
-            let troubles = self.0.troubles(kinds, self.1 + Duration::from_secs(second));
+            let troubles = self.0.troubles(holds, self.1 + Duration::from_secs(second));
             let lines: Vec<_> =
                 troubles.iter().map(|it| format!("{}: {it}", it.severity)).collect();
             lines.join("\n")
@@ -235,7 +278,8 @@ mod tests {
     #[test]
     fn a_new_leader_misses_the_gateways_of_a_hold_after_a_while() {
         let mut rig = Rig::new();
-        assert_eq!(rig.trouble(100, &[KAFKA, "own/checkpoint"]), "");
+        let unknown = rig.trouble(100, &[KAFKA, "own/checkpoint"]);
+        assert!(unknown.starts_with("warning: no Kafka gateway has reported"), "{unknown}");
         assert!(rig.trouble(116, &[KAFKA]).starts_with("error: no Kafka gateway runs"));
         assert_eq!(rig.trouble(116, &["own/checkpoint"]), "");
         rig.note(117, PartReport::new(KAFKA, "1"));
@@ -305,6 +349,25 @@ mod tests {
         rig.note(9002, stopped);
         rig.0.set_services([].into_iter());
         assert_eq!(rig.trouble(9002, &[]), "");
+    }
+
+    #[test]
+    fn a_position_is_well_only_while_its_archiver_reports() {
+        let (mut rig, position) = (Rig::new(), "archive/mnt/log@2");
+        let mut report = PartReport::new(position, "a");
+        assert!(
+            rig.trouble(0, &[position]).contains("no archiver of the archive /mnt/log of node 2")
+        );
+        assert!(rig.trouble(16, &[position]).ends_with("`loglog archive forget /mnt/log`"));
+        rig.note(17, report.clone());
+        assert_eq!(rig.trouble(17, &[position]), "");
+        assert!(rig.trouble(40, &[position]).starts_with("warning: archiver a is silent"));
+        assert!(rig.trouble(9000, &[position]).starts_with("warning: no archiver fills"));
+        rig.note(9001, report.clone());
+        assert_eq!(rig.trouble(9020, &[]), "", "its position counts no more");
+        report.is_last = true;
+        rig.note(9021, report);
+        assert_ne!(rig.trouble(9021, &[position]), "");
     }
 
     #[test]

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use loglog::units::about_bytes;
@@ -13,8 +14,9 @@ use loglog_cli_common::statuses::{Said, ask};
 use loglog_cli_common::table::{counted, facts, grouped, table};
 use loglog_cli_common::tell;
 use loglog_client::{Client, PartStatus, Trouble};
+use loglog_proto::parts::REPORT_INTERVAL;
 use loglog_proto::response::{ActorStatus, MemberAddress, Severity, Status};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::data::topics;
 
@@ -22,6 +24,10 @@ use crate::data::topics;
 const PARTS_WAIT: Duration = Duration::from_secs(1);
 /// A gateway that lags must not hold up the status either.
 const NAMES_WAIT: Duration = Duration::from_secs(3);
+
+/// Every running part reports to a new leader within this time.
+const REPORTS_WAIT: Duration = REPORT_INTERVAL.saturating_add(Duration::from_secs(1));
+const REPORTS_POLL: Duration = Duration::from_millis(250);
 
 #[derive(clap::Args)]
 pub struct Args {
@@ -42,6 +48,25 @@ pub struct Args {
 type Answer = Result<Said, Option<String>>;
 
 pub async fn run(args: Args, at: &Endpoints) -> Outcome {
+    let deadline = Instant::now() + REPORTS_WAIT;
+    while look(&args, at, Instant::now() < deadline).await?.is_continue() {
+        sleep(REPORTS_POLL).await;
+    }
+    Ok(())
+}
+
+/// Whether these nodes cannot know yet if all is well: their leader is changing, or has not heard
+/// from all gateways and archivers.
+fn is_too_early<'a>(said: impl Iterator<Item = &'a Said> + Clone) -> bool {
+    let mut troubles = said.clone().flat_map(|it| &it.troubles).peekable();
+    if troubles.peek().is_none() {
+        return said.into_iter().all(|it| it.status.role != "leader");
+    }
+    troubles.all(|it| matches!(&*it.code, "part_unheard" | "archive_unchecked"))
+}
+
+/// Shows the status, unless a check `may_wait` and has to look again.
+async fn look(args: &Args, at: &Endpoints, may_wait: bool) -> Outcome<ControlFlow<()>> {
     let client = at.connect().await?;
     let welcome = client.welcome().await.map_err(|error| stop(&error))?;
     let mut output = Output::new();
@@ -75,7 +100,14 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
         let mut troubles = troubles(&members, &answers, outsider.as_ref());
         troubles.extend(unlimited_topics(answers.iter().flatten(), at).await);
         if args.check {
-            return check(mixed, troubles, answers.iter().flatten().map(|it| &it.status));
+            if may_wait
+                && answers.iter().all(Result::is_ok)
+                && is_too_early(answers.iter().flatten())
+            {
+                return Ok(ControlFlow::Continue(()));
+            }
+            let statuses = answers.iter().flatten().map(|it| &it.status);
+            return check(mixed, troubles, statuses).map(ControlFlow::Break);
         }
         if args.json {
             let parts = parts(&client).await;
@@ -86,13 +118,16 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
             output.bytes(cluster(&members, &statuses, &troubles).as_bytes())?;
             output.bytes(table_of(parts(&client).await).as_bytes())?;
         }
-        return output.flush();
+        return output.flush().map(ControlFlow::Break);
     }
     let said = Said::of(&client).await.map_err(|error| stop(&error))?;
     let mut troubles = sentences(troubles_of(&said));
     troubles.extend(unlimited_topics([&said].into_iter(), at).await);
     if args.check {
-        return check(mixed, troubles, [&said.status].into_iter());
+        if may_wait && is_too_early([&said].into_iter()) {
+            return Ok(ControlFlow::Continue(()));
+        }
+        return check(mixed, troubles, [&said.status].into_iter()).map(ControlFlow::Break);
     }
     if args.json {
         output.json(&Shown::of(&said, &parts(&client).await))?;
@@ -100,7 +135,7 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
         output.bytes(for_people(&said.status, &troubles).as_bytes())?;
         output.bytes(table_of(parts(&client).await).as_bytes())?;
     }
-    output.flush()
+    output.flush().map(ControlFlow::Break)
 }
 
 /// A node's status as JSON. That of the leader has the gateways and archivers, if there are any.
@@ -227,7 +262,9 @@ fn check<'a>(
         troubles.insert(0, format!("{}: {mixed} [{}]", mixed.severity, mixed.code));
         return Err(Stop::new(Exit::Failed, troubles.join("\n")));
     }
-    let exit = match statuses.any(|status| status.leader.is_some()) {
+    // Only the leader knows the troubles of gateways and archivers, so it must have said "well".
+    let is_led = |it: &Status| it.role == "leader" || it.leader.is_some() && !troubles.is_empty();
+    let exit = match statuses.any(is_led) {
         true if troubles.is_empty() => {
             let mut output = Output::new();
             output.line("all is well")?;

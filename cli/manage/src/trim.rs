@@ -10,6 +10,7 @@ use loglog_cli_common::exit::{Outcome, Stop};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::tell;
 use loglog_client::{Change, Client, Error, HeldCursor, Length, Managed, Offset, ReadOptions};
+use loglog_proto::archives::{self, ArchiveLimit};
 use loglog_proto::marks::AgeScan;
 use loglog_proto::versions::CLOCK_READINGS;
 
@@ -22,7 +23,7 @@ const CLOCKS_DIFFER_MAX: Duration = Duration::from_secs(60);
 pub struct Args {
     /// Remove the segments that end at or before this offset. A reader that has read all entries
     /// before the offset can still continue. Each new leader begins a segment, so `end` may remove
-    /// every entry. It stops at a hold, such as that of a gateway
+    /// every entry. It stops at a hold, such as that of a gateway, and at what an archive lacks
     #[arg(long, value_name = "N|end", required_unless_present = "older_than")]
     before: Option<Before>,
 
@@ -71,10 +72,20 @@ pub async fn run(args: Args, at: &Endpoints) -> Outcome {
     };
     let managed = ask(&client, Change::Trim(offset), args.how.dry_run).await?;
     // The trim is done, so a failure here costs only the explanation.
-    let holds = client.holds().await.map(|it| it.holds).unwrap_or_default();
-    let held = holds.first().filter(|it| it.hold < offset);
-    let before = if held.is_some() { Before::End } else { before };
-    for words in remarks(before, &managed, args.how.dry_run).into_iter().chain(held.map(stopped)) {
+    let holds = client.holds().await.unwrap_or_default();
+    let held = holds.holds.first().filter(|it| it.hold < offset).map(stopped);
+    let lacking = match holds.archive_limit {
+        Some(limit) if has_stopped(&client, &limit, offset).await => Some(format!(
+            "the trim stops at offset {}, since {limit}. Trim again once it has caught up. If it \
+             stands still, {}",
+            managed.start,
+            archives::cure(&limit.position)
+        )),
+        _ => None,
+    };
+    let before = if held.is_some() || lacking.is_some() { Before::End } else { before };
+    for words in remarks(before, &managed, args.how.dry_run).into_iter().chain(held).chain(lacking)
+    {
         tell!("loglog: {words}");
     }
     if args.how.json {
@@ -138,6 +149,13 @@ fn common_time(members: &Managed, own: SystemTime) -> Result<SystemTime, String>
         ));
     }
     Ok(own.min(leaders))
+}
+
+/// Whether `limit` keeps a whole segment before `wanted`. The position of an archive that lacks
+/// nothing lies at the base of the last segment, which stays anyway.
+async fn has_stopped(client: &Client, limit: &ArchiveLimit, wanted: Offset) -> bool {
+    let found = client.segment_at(limit.offset).await.ok().and_then(|it| it.segment);
+    limit.offset < wanted && found.is_none_or(|it| it.is_sealed && it.end <= wanted)
 }
 
 fn stopped(HeldCursor { name, hold, .. }: &HeldCursor) -> String {

@@ -2,11 +2,13 @@
 
 use std::ops::Range;
 
+use loglog_proto::archives::{self, ArchiveLimit, is_position};
 use loglog_proto::error::Code;
 use loglog_proto::health::Trouble;
 use loglog_proto::holds::{Holds, SAVED_CURSORS_TOLD};
-use loglog_proto::parts::PartKind;
-use loglog_proto::{Length, Offset};
+use loglog_proto::manage::Change;
+use loglog_proto::urls::shown_cursor;
+use loglog_proto::{Length, NodeId, Offset};
 
 use super::owners::{Owner, Owners};
 use crate::client::Client;
@@ -28,8 +30,6 @@ pub struct Trimmer {
     tried: Offset,
     /// After a refusal it trims one segment at a time: `keep.never_before` may allow that much.
     is_cautious: bool,
-    /// From where on each archiver needs the log, the lowest first.
-    archivers: Vec<(Offset, String)>,
     /// Why the last step has trimmed less than the holds allow.
     obstacle: Option<Obstacle>,
 }
@@ -51,7 +51,7 @@ impl Need {
     fn lasts(&self, at: Offset, holds: &Holds) -> bool {
         match self {
             Self::User => true,
-            Self::Reader => holds.saved_cursors.first().is_some_and(|(cursor, _)| *cursor <= at),
+            Self::Reader => slowest_reader(holds).is_some_and(|(cursor, _)| *cursor <= at),
             Self::History(name) => holds.get(name).is_some(),
             Self::Unswitched(name) => holds.get(name).is_none(),
         }
@@ -60,7 +60,7 @@ impl Need {
     /// For the entry at offset `at`, which stops a trim up to `end`.
     fn trouble(&self, at: Offset, end: Offset, holds: &Holds) -> Trouble {
         let owner = match self {
-            Self::Reader if let Some((cursor, name)) = holds.saved_cursors.first() => {
+            Self::Reader if let Some((cursor, name)) = slowest_reader(holds) => {
                 return cursor_trouble(*cursor, name);
             }
             Self::User | Self::Reader => String::new(),
@@ -74,9 +74,9 @@ impl Need {
                 "the entry at offset {at} is another program's{owner}, and only you may remove it"
             ),
             format!(
-                "set a limit in the nodes' [keep], which also applies to topics without a \
-                 retention. Or remove all such entries so far with `loglog trim --before {end}`. \
-                 If they must stay, move what has a limit to a second cluster"
+                "give all nodes archive.url and a limit in [keep]: such entries then leave the \
+                 disks, and stay readable in the archive. If nobody needs them, set only [keep], or \
+                 remove all so far with `loglog trim --before {end}`"
             ),
         )
     }
@@ -87,11 +87,26 @@ fn cursor_trouble(at: Offset, name: &str) -> Trouble {
         "cursor_stops_trims",
         name,
         format!("cursor {name:?} keeps the log from offset {at} on"),
-        match PartKind::of(name) {
-            Some(_) => "start its archiver, or cure what `loglog status` says of it",
-            None => "let its reader catch up. If that is gone for good, run `loglog names release`",
-        },
+        "let its reader catch up. If that is gone for good, run `loglog names release`",
     )
+}
+
+/// The lowest saved cursor that is no archive's position.
+fn slowest_reader(holds: &Holds) -> Option<&(Offset, String)> {
+    holds.saved_cursors.iter().find(|(_, name)| !is_position(name))
+}
+
+/// Where trims must stop for the sake of archives. A leader of 0.3.0 neither tells nor enforces
+/// that, but it lists all that decides it.
+async fn archive_limit(log: &Client, holds: &Holds) -> Result<Option<ArchiveLimit>, Error> {
+    if holds.guards_archives {
+        return Ok(holds.archive_limit.clone());
+    }
+    let known = log.manage(Change::Names).await?;
+    let voters = known.members.iter().filter(|it| it.role == "voter");
+    let voters: Vec<_> = voters.filter_map(|it| NodeId::new(it.node)).collect();
+    let cursors = known.names.iter().filter_map(|it| Some((Offset::new(it.offset?), &*it.name)));
+    Ok(ArchiveLimit::of(cursors, &voters, holds.start))
 }
 
 #[derive(Debug)]
@@ -154,7 +169,6 @@ impl Trimmer {
         seen: &Owners,
     ) -> Result<bool, Error> {
         self.obstacle = None;
-        self.note_archivers(log, holds).await?;
         if target <= holds.start {
             return Ok(false);
         }
@@ -174,6 +188,8 @@ impl Trimmer {
         let base = if self.is_cautious { first_end } else { base };
         match log.trim(base).await {
             Ok(trimmed) if trimmed.start > holds.start.get() => return Ok(true),
+            // A position has moved back since the look at the holds, so a later trim may succeed.
+            Ok(_) if log.holds().await?.archive_limit.is_some_and(|it| it.offset < base) => {}
             Ok(_) => self.tried = base,
             Err(Error::Refused(refusal)) if refusal.code == Code::Forbidden => {
                 self.is_cautious = true;
@@ -226,9 +242,8 @@ impl Trimmer {
         if holds.retention_start > holds.start {
             holds.start = base_of(log, holds.retention_start.min(end)).await?;
         }
-        self.note_archivers(log, &holds).await?;
-        end = self.archivers.first().map_or(end, |(at, _)| end.min(*at));
-        for (at, _) in &holds.saved_cursors {
+        end = archive_limit(log, &holds).await?.map_or(end, |it| end.min(it.offset));
+        for (at, _) in holds.saved_cursors.iter().filter(|(_, name)| !is_position(name)) {
             if (holds.start..end).contains(at) && base_of(log, *at).await? == *at {
                 end = *at;
             }
@@ -242,23 +257,26 @@ impl Trimmer {
         Ok(whole_segments(checked.min(possible)).await?..whole_segments(possible).await?)
     }
 
-    /// An archiver needs every byte, and saves its cursor at the base of a segment. Other readers
-    /// lose nothing here, since no user's entry is trimmed.
+    /// An archiver needs every byte. One that keeps no position is known by a cursor at the base of
+    /// a segment. Other readers lose nothing here, since no user's entry is trimmed.
     async fn spare_archivers(
         &mut self,
         log: &Client,
         holds: &Holds,
         mut base: Offset,
     ) -> Result<Offset, Error> {
-        if let Some((at, name)) = self.archivers.first().filter(|it| it.0 < base) {
-            base = base_of(log, *at).await?;
-            self.obstacle = Some(Obstacle::of(cursor_trouble(*at, name)));
+        if let Some(limit) = archive_limit(log, holds).await?.filter(|it| it.offset < base) {
+            base = base_of(log, limit.offset).await?;
+            let name = shown_cursor(&limit.position);
+            let trouble =
+                Trouble::warning("cursor_stops_trims", &name, &limit, archives::cure(&name));
+            self.obstacle = Some(Obstacle::of(trouble));
         }
         for (number, (at, name)) in
             (1..).zip(&holds.saved_cursors).take_while(|(_, it)| it.0 < base)
         {
             let its_base = base_of(log, *at).await?;
-            if its_base == *at {
+            if its_base == *at && !is_position(name) {
                 self.obstacle = Some(Obstacle::of(cursor_trouble(*at, name)));
                 return Ok(*at);
             }
@@ -269,23 +287,6 @@ impl Trimmer {
             }
         }
         Ok(base)
-    }
-
-    /// Archivers share a cursor, and a late request of a slow one can set it before the log's start.
-    /// The leader then no longer tells of it, although the archive may need all that the log has.
-    async fn note_archivers(&mut self, log: &Client, holds: &Holds) -> Result<(), Error> {
-        let mut all = holds.saved_cursors.clone();
-        all.retain(|(_, name)| PartKind::of(name) == Some(PartKind::Archive));
-        for (_, name) in &self.archivers {
-            if all.iter().any(|it| it.1 == *name) {
-                continue;
-            }
-            let now = log.look_up_cursor(name).await?;
-            all.extend(now.map(|at| (at.max(holds.start), name.clone())));
-        }
-        all.sort_unstable();
-        self.archivers = all;
-        Ok(())
     }
 
     /// Up to where, but not beyond `end`, nobody needs an entry that no hold protects.
@@ -303,7 +304,7 @@ impl Trimmer {
         self.needed.take_if(|(at, need)| !need.lasts(*at, holds));
         // What the service has applied need not be read again.
         let is_seen = seen.unmarked.iter().all(|it| holds.get(it).is_some())
-            && holds.saved_cursors.first().is_none_or(|it| it.0 >= seen.leases_end.min(end));
+            && slowest_reader(holds).is_none_or(|it| it.0 >= seen.leases_end.min(end));
         let unseen_end = if is_seen { seen.owned_from.min(end) } else { end };
         if self.needed.is_none() && self.checked_end < unseen_end {
             let mut entries =
@@ -423,7 +424,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_archivers_cursor_that_is_set_before_the_start_still_holds_the_log() {
+    async fn a_position_before_the_start_stops_trims_that_a_leader_of_0_3_would_allow() {
         let (memory, mut trimmer) = (MemoryLog::new(), Trimmer::default());
         let (log, name, mut at) = (&memory.client().as_service(), "archive/s3://a", Vec::new());
         for _ in 0..4 {
@@ -432,9 +433,9 @@ mod tests {
         let mut start_with = async |saved: Offset| {
             log.set_cursor(name, saved).await.unwrap();
             let mut holds = log.holds().await.unwrap();
-            holds.saved_cursors =
-                Vec::from_iter((saved >= holds.start).then(|| (saved, name.into())));
+            (holds.guards_archives, holds.archive_limit) = (false, None);
             trimmer.step(log, KAFKA, &holds, at[3], &Owners::since(Offset::ZERO)).await.unwrap();
+            assert!(trimmer.obstacle().unwrap().ends_with("`loglog archive forget s3://a`"));
             log.ends().await.unwrap().start
         };
         assert_eq!(start_with(at[1]).await, at[1]);
@@ -457,7 +458,8 @@ mod tests {
         assert_eq!(look(&holds).await, users.offset..users.offset);
         holds.retention_start = users.end;
         assert_eq!(look(&holds).await, last.end..last.end);
-        holds.saved_cursors = vec![(last.offset, "archive/s3://a".into())];
+        holds.archive_limit =
+            Some(ArchiveLimit { offset: last.offset, position: "archive/a".into() });
         assert_eq!(look(&holds).await, last.offset..last.offset);
         assert_eq!(log.ends().await.unwrap().start, Offset::ZERO);
     }

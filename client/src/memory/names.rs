@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{BufMut as _, Bytes};
+use loglog_proto::archives::ArchiveLimit;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::{HeldCursor, HoldRequest, Holds};
 use loglog_proto::limits::{NAME_BYTES_MAX, NAMES_MAX};
@@ -156,7 +157,9 @@ impl<T> Names<T> {
     /// How far a trim may go.
     pub(super) fn within_holds(&self, before: Offset) -> Offset {
         let holds = held_cursors(&self.committed).into_iter().chain(held_cursors(&self.latest));
-        holds.map(|it| it.hold).fold(before, Offset::min)
+        let limits = [&self.committed, &self.latest].map(|it| archive_limit(it, Offset::ZERO));
+        let limits = limits.into_iter().flatten().map(|it| it.offset);
+        holds.map(|it| it.hold).chain(limits).fold(before, Offset::min)
     }
 
     /// Returns the end of the change's entry.
@@ -185,6 +188,8 @@ impl<T> Names<T> {
                     (told.holds, told.level) = (held_cursors(&self.committed), LEVELS.newest);
                     (told.start, told.end) = (log.start(), log.committed());
                     (told.free_bytes, told.least_free_bytes) = (u64::MAX, u64::MAX);
+                    told.guards_archives = true;
+                    told.archive_limit = archive_limit(&self.committed, log.start());
                     ResponseBody::Holds(Box::new(told))
                 }
                 _ => ResponseBody::Managed(Box::new(saved(log, &name, named))),
@@ -244,6 +249,14 @@ fn set(names: &mut BTreeMap<String, Named>, name: &str, named: Option<Named>) ->
         Some(named) => names.insert(name.to_owned(), named),
         None => names.remove(name),
     }
+}
+
+fn archive_limit(names: &BTreeMap<String, Named>, start: Offset) -> Option<ArchiveLimit> {
+    let cursors = names.iter().filter_map(|(name, named)| match *named {
+        Named::Cursor(cursor) | Named::Held { cursor, .. } => Some((cursor, name.as_str())),
+        Named::Writer(_) => None,
+    });
+    ArchiveLimit::of(cursors, &[], start)
 }
 
 fn held_cursors(names: &BTreeMap<String, Named>) -> Vec<HeldCursor> {

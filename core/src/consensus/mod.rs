@@ -264,6 +264,11 @@ impl<T> Consensus<T> {
         self.leader.set_addresses(peer, client);
     }
 
+    /// Names the position of this node's archiver. While the log lacks it, this node trims nothing.
+    pub fn set_own_position(&mut self, name: String) {
+        self.leader.set_own_position(name);
+    }
+
     /// The snapshot that [`Effect::Install`](crate::Effect::Install) asked for is not to be had
     /// now. The leader may send another: at once, or later if the disk lacks so many bytes for it.
     pub fn install_failed(&mut self, lacking: Option<u64>) {

@@ -7,7 +7,7 @@ use loglog_proto::{ClusterId, Index, NodeId, Offset, RaftId, Term};
 
 use super::{Consensus, Fork, Role, WrongClock};
 use crate::effects::Committed;
-use crate::log::names::{Cursor, HoldSet, NamedWriters};
+use crate::log::names::{Cursor, HoldSet, NamedWriters, Positions};
 use crate::log::retention::Leeway;
 use loglog_proto::marks::AHEAD_MIN;
 
@@ -143,7 +143,13 @@ impl<T> Consensus<T> {
         self.writers.names.holds()
     }
 
-    /// The committed cursor that is furthest behind.
+    /// The committed positions of archives.
+    #[must_use]
+    pub const fn positions(&self) -> &Positions {
+        self.writers.names.positions()
+    }
+
+    /// The committed cursor of a reader that is furthest behind.
     #[must_use]
     pub fn slowest_cursor(&self) -> Option<&Cursor> {
         self.writers.names.slowest_cursor()

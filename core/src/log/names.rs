@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use loglog_proto::archives::is_position;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::{HeldCursor, SAVED_CURSORS_TOLD};
 use loglog_proto::limits::{HOLDS_MAX, NAME_BYTES_MAX, NAMES_MAX};
@@ -38,8 +39,8 @@ pub enum Named {
     },
     /// How far a reader has got.
     Cursor(Offset),
-    /// A cursor that its reader has opened and never saved. So it is no archiver's, even at the
-    /// base of a segment.
+    /// A cursor that its reader has opened and never saved. So it is an archiver's only if its
+    /// name says so, even at the base of a segment.
     Opened(Offset),
     /// A cursor whose reader also reads service entries, so that no trim moves it (S48).
     OfAll(Offset),
@@ -93,6 +94,9 @@ pub type Cursor = (Offset, Arc<str>);
 /// The offset and name of each hold. A change makes a new set, so other threads may keep this one.
 pub type HoldSet = Arc<BTreeSet<Cursor>>;
 
+/// The position of each archive, by its name (S44). A change makes a new map, as for holds.
+pub type Positions = Arc<BTreeMap<Arc<str>, Offset>>;
+
 /// Changes of names that are not committed yet. They lie over the committed names, which are too
 /// many to be copied for each change.
 #[derive(Debug, Default)]
@@ -102,6 +106,8 @@ pub(crate) struct Uncommitted {
     added: isize,
     /// The lowest hold that any of them has set.
     lowest_hold: Option<Cursor>,
+    /// The lowest offset that any of them has given to each archive's position.
+    lowest_positions: BTreeMap<String, Offset>,
 }
 
 impl Uncommitted {
@@ -112,6 +118,10 @@ impl Uncommitted {
             self.added += isize::from(named.is_some()) - isize::from(was_there);
             let hold = named.and_then(Named::hold).map(|hold| (hold, name.as_str().into()));
             self.lowest_hold = self.lowest_hold.take().into_iter().chain(hold).min();
+            if let Some(offset) = named.and_then(Named::cursor).filter(|_| is_position(&name)) {
+                let lowest = self.lowest_positions.entry(name.clone()).or_insert(offset);
+                *lowest = offset.min(*lowest);
+            }
             self.changed.insert(name, named);
         }
     }
@@ -122,6 +132,10 @@ impl Uncommitted {
 
     pub(crate) fn lowest_hold(&self) -> Option<Cursor> {
         self.lowest_hold.clone()
+    }
+
+    pub(crate) fn lowest_positions(&self) -> impl Iterator<Item = (Offset, &str)> {
+        self.lowest_positions.iter().map(|(name, offset)| (*offset, name.as_str()))
     }
 
     fn has_writer(&self, writer: WriterId) -> bool {
@@ -139,6 +153,7 @@ pub struct Names {
     /// The cursors without a hold, by their offsets.
     cursors: BTreeSet<Cursor>,
     holds: HoldSet,
+    positions: Positions,
     /// Where all names stood last. The leader's own may not be committed yet.
     stated_at: Offset,
 }
@@ -157,6 +172,7 @@ impl Names {
             self.writers = NamedWriters::default();
             self.cursors.clear();
             self.holds = HoldSet::default();
+            self.positions = Positions::default();
             before = std::mem::take(&mut self.names);
         }
         for (name, named) in statement.names {
@@ -176,12 +192,18 @@ impl Names {
             } else if let Some(offset) = named.cursor() {
                 self.cursors.insert((offset, name.as_str().into()));
             }
+            if let Some(offset) = named.cursor().filter(|_| is_position(&name)) {
+                Arc::make_mut(&mut self.positions).insert(name.as_str().into(), offset);
+            }
             self.names.insert(name, named);
         }
     }
 
     fn release(&mut self, name: &str) -> Option<Named> {
         let released = self.names.remove(name);
+        if self.positions.contains_key(name) {
+            Arc::make_mut(&mut self.positions).remove(name);
+        }
         match released {
             Some(Named::Writer { id, .. }) => drop(Arc::make_mut(&mut self.writers).remove(&id)),
             Some(Named::Cursor(offset) | Named::Opened(offset) | Named::OfAll(offset)) => {
@@ -206,6 +228,10 @@ impl Names {
     #[must_use]
     pub const fn holds(&self) -> &HoldSet {
         &self.holds
+    }
+
+    pub(crate) const fn positions(&self) -> &Positions {
+        &self.positions
     }
 
     pub(crate) fn held_cursors(&self) -> Vec<HeldCursor> {
@@ -238,7 +264,8 @@ impl Names {
             if lowest.len() == SAVED_CURSORS_TOLD {
                 break;
             }
-            let is_new = lowest.last().is_none_or(|last| last.0 < *at);
+            let mut same = lowest.iter().rev().take_while(|it| it.0 == *at);
+            let is_new = same.all(|it| is_position(&it.1) != is_position(name));
             if is_new && matches!(self.names.get(&**name), Some(Named::Cursor(_))) {
                 lowest.push((*at, name.to_string()));
             }
@@ -246,9 +273,9 @@ impl Names {
         lowest
     }
 
-    /// The cursor that is furthest behind.
+    /// The reader's cursor that is furthest behind. An archiver reports its holes itself.
     pub(crate) fn slowest_cursor(&self) -> Option<&Cursor> {
-        self.cursors.first()
+        self.cursors.iter().find(|(_, name)| !is_position(name))
     }
 
     /// An entry of a writer is committed.

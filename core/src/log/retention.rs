@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use loglog_proto::archives::is_position;
 use loglog_proto::limits::BATCH_BYTES;
 use loglog_proto::manage::Name;
 use loglog_proto::marks::AgeScan;
@@ -103,7 +104,7 @@ impl CommittedLog {
         }
     }
 
-    /// As [`Self::trim`], but it stops at `hold` (S47).
+    /// As [`Self::trim`], but it stops at `hold`, which may be an archive's position (S44, S47).
     #[must_use]
     pub fn trim_within(&self, before: Offset, hold: Option<Offset>) -> (AdminRequest, Offset) {
         let (mut order, start) = self.trim(hold.map_or(before, |hold| hold.min(before)));
@@ -128,6 +129,24 @@ pub struct Overdue {
     pub users_end: Offset,
     /// Whether retention has a limit at all.
     pub has_limit: bool,
+    /// Whether it would trim more if an archive had got further (S44).
+    pub waits_for_archive: bool,
+}
+
+/// The offsets that no trim passes.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Stops {
+    /// The lowest hold (S47).
+    pub hold: Option<Offset>,
+    /// What the archives have reached (S44).
+    pub archive: Option<Offset>,
+}
+
+impl Stops {
+    #[must_use]
+    pub fn lowest(self) -> Option<Offset> {
+        self.hold.into_iter().chain(self.archive).min()
+    }
 }
 
 /// What the leader has to do.
@@ -225,14 +244,14 @@ impl Retention {
     }
 
     /// Plans for the time `now`, since 1970, if the leader knows it. Cursors hold nothing while a
-    /// majority `is_full`, since they cannot move either. `names` are those without a hold, and no
-    /// trim passes the `lowest_hold`.
+    /// majority `is_full`, since they cannot move either. `names` are those without a hold. The
+    /// positions of archives among them count only through `stops`.
     pub fn plan(
         &mut self,
         log: &CommittedLog,
         now: Option<Duration>,
         names: &[Name],
-        lowest_hold: Option<Offset>,
+        stops: Stops,
         is_full: bool,
     ) -> Plan {
         self.started = self.started.or(now.map(|now| now.saturating_sub(self.uptime)));
@@ -242,7 +261,8 @@ impl Retention {
         // The trim moves a cursor that has passed all clients' entries. But one at the base of a
         // segment may be an archiver's, which needs every byte.
         let is_behind = |at: &Offset| *at < clients_end || log.bases.binary_search(at).is_ok();
-        let cursors = names.iter().filter_map(|it| Some((Offset::new(it.offset?), &it.name)));
+        let readers = names.iter().filter(|it| !is_position(&it.name));
+        let cursors = readers.filter_map(|it| Some((Offset::new(it.offset?), &it.name)));
         let mut cursors: Vec<_> =
             cursors.filter(|(at, _)| (start..due).contains(at) && is_behind(at)).collect();
         cursors.sort_unstable();
@@ -254,15 +274,16 @@ impl Retention {
         let holding =
             held.map(|(_, name, _)| name).into_iter().chain(cursors.map(|(_, name)| name));
         let holding = holding.cloned().collect();
-        let before = held.map_or(due, |(at, ..)| at);
+        let before = held.map_or(due, |(at, ..)| at).min(stops.archive.unwrap_or(due));
+        let waits_for_archive = stops.archive.is_some_and(|at| at.max(start) < due);
         let has_limit = self.keep.bytes_max.is_some() || self.keep.age_max.is_some();
         let overdue = match log.trim(before) {
             (AdminRequest::Trim { passed, .. }, end) => {
-                Overdue { end, users_end: passed.start.min(end), has_limit }
+                Overdue { end, users_end: passed.start.min(end), has_limit, waits_for_archive }
             }
-            (_, end) => Overdue { end, users_end: end, has_limit },
+            (_, end) => Overdue { end, users_end: end, has_limit, waits_for_archive },
         };
-        let (order, to) = log.trim_within(before, lowest_hold);
+        let (order, to) = log.trim_within(before, stops.hold);
         let hold = held.map(|(_, name, left)| Hold {
             cursor: name.clone(),
             bytes: (due - overdue.end.max(start)).get(),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use loglog_client::{Holds, Length, Offset, Trouble};
+use loglog_proto::growth::Growth;
 use tokio::time::Instant;
 
 use super::Purpose;
@@ -19,26 +20,6 @@ pub(crate) const PINS: [&str; 4] =
 /// more than another gateway waits before it takes over.
 const STALL: Duration = Duration::from_secs(30);
 const STALL_MIN: Duration = Duration::from_secs(5);
-/// The log's growth is measured over once to twice this time.
-const GROWTH_WINDOW: Duration = Duration::from_secs(600);
-
-const HOUR: u64 = 3600;
-const DAY: u64 = 24 * HOUR;
-/// Few steps, since each new text of a trouble is logged, and is a new series of a metric.
-const SPANS: [(u64, &str); 12] = [
-    (60, "a minute"),
-    (600, "ten minutes"),
-    (HOUR, "an hour"),
-    (3 * HOUR, "three hours"),
-    (8 * HOUR, "eight hours"),
-    (DAY, "a day"),
-    (3 * DAY, "three days"),
-    (7 * DAY, "a week"),
-    (14 * DAY, "two weeks"),
-    (30 * DAY, "a month"),
-    (91 * DAY, "three months"),
-    (365 * DAY, "a year"),
-];
 
 #[derive(Default)]
 pub(super) struct Obstacles {
@@ -50,8 +31,9 @@ pub(super) struct Obstacles {
     exceeded_since: Option<Instant>,
     /// Since when producers have next to no room, and the most live bytes since then.
     cramped: Option<(Instant, u64)>,
-    /// The log's end at two earlier times, the older one first.
-    ends: Option<[(Offset, Instant); 2]>,
+    /// The first round, from which `growth` counts its time.
+    began: Option<Instant>,
+    growth: Growth,
 }
 
 /// Whether a round of copies or a checkpoint does not fit.
@@ -73,10 +55,7 @@ impl Obstacles {
         let length = holds.end.get().saturating_sub(plan.front.get());
         let is_exceeded = plan.has_gain && plan.pace.is_exceeded_by(length);
         self.exceeded_since = is_exceeded.then(|| self.exceeded_since.unwrap_or(now));
-        let [older, newer] = self.ends.get_or_insert([(holds.end, now); 2]);
-        if now - newer.1 >= GROWTH_WINDOW {
-            *older = std::mem::replace(newer, (holds.end, now));
-        }
+        self.growth.note(holds.end, now - *self.began.get_or_insert(now));
     }
 
     /// Whether writes stop unless live data goes. To be called in each round.
@@ -130,41 +109,13 @@ impl Obstacles {
         let is_kept = holds.retention_start > Offset::ZERO && !is_low;
         let of_trims = of_trims.filter(|_| !is_kept).cloned();
         let mut pins: Vec<_> = of_trims.into_iter().chain(other).filter(|_| matters).collect();
-        if let Some(span) = self.full_within(holds.end, plan.budget.room(holds.end)) {
-            let forecast = format!(". At the present rate, the disks are full within {span}");
-            pins.iter_mut().for_each(|it| it.problem += &forecast);
+        let now = self.began.map(|at| at.elapsed()).unwrap_or_default();
+        let forecast = self.growth.forecast(holds.end, now, plan.budget.room(holds.end));
+        for pin in &mut pins {
+            pin.problem += &forecast;
         }
         let mut all: Vec<_> = no_room.into_iter().chain(pins).collect();
         all.iter_mut().for_each(|it| it.problem = format!("{NOT_FREED}: {}", it.problem));
         all
-    }
-
-    /// `None` if no `room` is left, or if it lasts for over a year.
-    fn full_within(&self, end: Offset, room: u64) -> Option<&'static str> {
-        let [(before, at), _] = self.ends.filter(|_| room > 0)?;
-        let grown = end.get().saturating_sub(before.get());
-        let seconds = at.elapsed().as_secs_f64() * room as f64 / grown as f64;
-        SPANS.iter().find(|(max, _)| seconds <= *max as f64).map(|(_, words)| *words)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn the_time_until_the_disks_are_full_follows_the_recent_growth() {
-        let (mut obstacles, mut holds) = (Obstacles::default(), Holds::default());
-        let mut after = async |minutes, bytes_per_minute| {
-            for _ in 0..minutes {
-                obstacles.watch(&holds, &Plan::default());
-                tokio::time::advance(Duration::from_secs(60)).await;
-                holds.end += Length::new(bytes_per_minute);
-            }
-            obstacles.full_within(holds.end, 100_000)
-        };
-        assert_eq!(after(600, 0).await, None);
-        assert_eq!(after(21, 1000).await, Some("three hours"));
-        assert_eq!(after(21, 10).await, Some("a week"));
     }
 }

@@ -59,7 +59,7 @@ fn all_troubles_are_listed_everywhere_with_errors_first() {
     environment.insert("LOGLOGD_KAFKA__LISTEN".to_owned(), taken.local_addr().unwrap().to_string());
     let cluster = Cluster::form(layout);
     let (client, admin) = (cluster.client(1), cluster.admin(1));
-    for cursor in ["archive/old", "mailer"] {
+    for cursor in ["streams/checkpoint", "mailer"] {
         loglog(client, &["names", "set", cursor, "0"], b"");
     }
     for _ in 0..3 {

@@ -260,18 +260,16 @@ impl<T> Consensus<T> {
                 if *asked > self.local.committed.offset {
                     return beyond_end(&self.local, *asked);
                 }
-                let hold = self.lowest_hold(names).filter(|(hold, _)| hold < asked);
-                if let Some((hold, name)) = &hold
-                    && to.offset > start.max(*hold)
+                let stop = self.trim_stop(names).filter(|(at, _)| at < asked);
+                if let Some((at, why)) = &stop
+                    && to.offset > start.max(*at)
                 {
-                    // The next attempt is rounded down to the hold, once that is committed.
-                    let message = format!("'{name}' has just got a hold at {hold}: try again");
+                    // The next attempt is rounded down to that offset, once it is committed.
+                    let message = format!("{why}, as the leader has just learnt: try again");
                     return Err(Refusal::new(Code::Busy, message));
                 }
-                let held = hold.map(|(hold, name)| {
-                    let start = start.max(to.offset);
-                    format!("the log begins at {start}: '{name}' holds it from {hold} on")
-                });
+                let held = stop
+                    .map(|(_, why)| format!("the log begins at {}: {why}", start.max(to.offset)));
                 if to.offset <= start {
                     let message = format!(
                         "the log begins at {start} already: its first segment holds {asked}, or \
@@ -311,6 +309,14 @@ impl<T> Consensus<T> {
                 Ok(if hands_over { Decided::ToldAtOnce(managed) } else { Decided::Told(managed) })
             }
         }
+    }
+
+    /// The offset that no trim passes, and why: a hold (S47), or an archive's position (S44).
+    fn trim_stop(&self, names: &mut NameChanges<T>) -> Option<(Offset, String)> {
+        let hold = self.lowest_hold(names);
+        let hold = hold.map(|(hold, name)| (hold, format!("'{name}' holds it from {hold} on")));
+        let archive = self.lowest_archive_limit(names).map(|it| (it.offset, it.to_string()));
+        hold.into_iter().chain(archive).min()
     }
 
     /// Only members that have stored the entry at `stored` count.

@@ -95,6 +95,7 @@ impl<T> Consensus<T> {
         let (local, names, mut told) = (&self.local, &self.writers.names, Holds::default());
         told.holds = names.held_cursors();
         told.saved_cursors = names.lowest_saved_cursors(local.meta.start.offset);
+        (told.guards_archives, told.archive_limit) = (true, self.archive_limit());
         (told.start, told.end) = (local.meta.start.offset, local.committed.offset);
         told.level = local.meta.membership.level;
         told.segment_bytes_max = local.meta.segment_bytes_max.get();

@@ -5,6 +5,7 @@
 
 mod admin;
 mod announce;
+mod archives;
 mod catch_up;
 mod gather;
 mod hand_over;
@@ -82,6 +83,8 @@ pub(super) struct Leader<T> {
     trial: Option<Trial<T>>,
     /// Where this node is reached, if that is better known than by the membership.
     addresses: Option<(Reached, Reached)>,
+    /// The name of the position of this node's archiver.
+    own_position: Option<String>,
 }
 
 /// A batch of ours that is not committed yet.
@@ -158,6 +161,7 @@ impl<T> Leader<T> {
             proposed_requests: VecDeque::new(),
             trial: None,
             addresses: None,
+            own_position: None,
         }
     }
 

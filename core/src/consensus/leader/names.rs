@@ -12,6 +12,7 @@ use loglog_proto::{Offset, Term, WriterId, service};
 use rand::Rng;
 
 use super::admin::beyond_end;
+use super::archives::is_of_archive;
 use super::{Decided, IS_NEW, ProposedRequest, Reply};
 use crate::consensus::turn::Turn;
 use crate::consensus::{AdminRequest, Consensus};
@@ -185,7 +186,10 @@ impl<T> Consensus<T> {
             return beyond_end(&self.local, *offset);
         }
         // What is left is for the entries that free the disk.
-        if self.members.disk_full(&self.local, 0) && !self.passes_a_segment(change, changes) {
+        if self.members.disk_full(&self.local, 0)
+            && !is_of_archive(change.name())
+            && !self.passes_a_segment(change, changes)
+        {
             return Err(self.leader.no_room(&self.local, &self.members, 0));
         }
         let mut change = change.clone();
@@ -199,8 +203,8 @@ impl<T> Consensus<T> {
         Ok(Decided::Propose { control, message: format!("'{}' is saved", change.name()) })
     }
 
-    /// Whether a cursor moves so far that a trim can follow it. Services trim nothing that an
-    /// archiver's cursor has not passed.
+    /// Whether a cursor moves so far that a trim can follow it. Services trim nothing that a
+    /// cursor at the base of a segment has not passed.
     fn passes_a_segment(&self, change: &NameChange, changes: &mut NameChanges<T>) -> bool {
         let NameChange::Cursor { name, offset } = change else { return false };
         let before = self.named_at_end(name, changes).and_then(Named::cursor);

@@ -7,6 +7,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use loglog_proto::archives::is_position;
 use loglog_proto::manage::NameChange;
 use loglog_proto::versions::{LATE_SEALS, SEALS};
 use loglog_proto::{LogId, Offset};
@@ -85,7 +86,8 @@ impl<T> Consensus<T> {
     /// Before a trim, moves the cursors in `passed` to its end. They have missed no user's entry,
     /// and this way readers of earlier releases go on, too. One at the new `start` stays, since it
     /// may be an archiver's, and is known as such only at the base of a segment. So does one whose
-    /// reader also reads service entries, since it has missed some.
+    /// reader also reads service entries, since it has missed some, and so does each archive's
+    /// position (S44).
     pub(super) fn move_cursors(
         &mut self,
         passed: Range<Offset>,
@@ -97,7 +99,7 @@ impl<T> Consensus<T> {
         }
         let (names, mut moved) = (self.names_at_end(), Names::default());
         let cursors = names.cursors().filter(|(at, _)| passed.contains(at) && *at != start);
-        let cursors = cursors.filter(|(_, name)| !names.is_of_all(name));
+        let cursors = cursors.filter(|(_, name)| !names.is_of_all(name) && !is_position(name));
         let names = cursors.map(|(_, name)| (name.to_string(), Some(Named::Cursor(passed.end))));
         moved.apply(passed.end, Statement { is_full: false, names: names.collect() });
         if moved.is_empty() {
@@ -117,6 +119,7 @@ impl<T> Consensus<T> {
         let (mut change, passed) = (change.clone(), self.times.before_seal());
         if let NameChange::Cursor { name, offset } = &mut change
             && !self.writers.names.is_of_all(name)
+            && !is_position(name)
             && passed.end == self.local.meta.start.offset
             && passed.contains(offset)
         {

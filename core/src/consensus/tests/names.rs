@@ -267,3 +267,49 @@ fn a_trim_that_is_under_way_holds_up_no_other_change() {
     assert_eq!([1, 2].map(|token| shell.answer(token)), [None, None]);
     assert_eq!(shell.code(3), Some(Code::Busy));
 }
+
+const POSITION: &str = "archive/s3://bucket/log";
+
+fn save_position(offset: Offset) -> AdminRequest {
+    AdminRequest::Name(NameChange::Cursor { name: POSITION.to_owned(), offset })
+}
+
+/// The request to trim all that is written, and where the log would begin.
+fn trim_all(shell: &Shell) -> (AdminRequest, Offset) {
+    let (last, offset) = (shell.written.last().unwrap().log_id, shell.synced_end());
+    let to = LogStart { offset, index: last.index.next(), previous_term: last.term };
+    (AdminRequest::Trim { asked: offset, to, passed: offset..offset }, offset)
+}
+
+#[test]
+fn s44_no_trim_passes_a_position_that_is_planned_or_whose_move_is_not_committed() {
+    let mut shell = shell(Offset::new(1000));
+    let (trim, end) = trim_all(&shell);
+    // A position before the log's start counts as the start.
+    shell.consensus.manage(1, save_position(Offset::ZERO), false);
+    shell.consensus.manage(2, trim.clone(), false);
+    shell.settle();
+    shell.consensus.manage(3, save_position(end), false);
+    shell.consensus.manage(4, trim.clone(), false);
+    shell.settle();
+    assert_eq!([2, 4].map(|token| shell.code(token)), [Some(Code::Busy); 2]);
+    shell.consensus.manage(5, trim, false);
+    shell.settle();
+    assert!(matches!(shell.answer(5), Some(Answer::Managed(it)) if it.start == end.get()));
+}
+
+#[test]
+fn s44_a_leader_trims_nothing_until_its_own_position_is_saved_which_full_disks_allow() {
+    let mut shell = shell(Offset::ZERO);
+    shell.consensus.set_own_position(POSITION.to_owned());
+    shell.consensus.set_available(0);
+    let (trim, end) = trim_all(&shell);
+    let release = AdminRequest::Name(NameChange::Release(POSITION.to_owned()));
+    let requests = [trim.clone(), save_position(Offset::ZERO), release, save_position(end), trim];
+    for (token, request) in (0..).zip(requests) {
+        shell.consensus.manage(token, request, false);
+        shell.settle();
+        assert_eq!(shell.code(token), (token == 0).then_some(Code::Busy), "request {token}");
+    }
+    assert!(matches!(shell.answer(4), Some(Answer::Managed(it)) if it.start == end.get()));
+}

@@ -68,8 +68,13 @@ fn cursor(name: &str, offset: u64) -> Name {
 fn s36_an_old_entry_that_does_not_end_its_segment_is_reported() {
     let keep = Keep { age_max: Some(hours(5)), ..Keep::default() };
     let plan = |log, now| {
-        let plan =
-            Retention::new(keep, Duration::MAX).plan(&log, Some(hours(now)), &[], None, false);
+        let plan = Retention::new(keep, Duration::MAX).plan(
+            &log,
+            Some(hours(now)),
+            &[],
+            Stops::default(),
+            false,
+        );
         (start(&plan), plan.is_overdue)
     };
     assert_eq!(plan(log_of(3, 2), 110), (100, false));
@@ -80,8 +85,9 @@ fn s36_an_old_entry_that_does_not_end_its_segment_is_reported() {
 
 #[test]
 fn s43_either_limit_trims_but_nothing_that_is_protected() {
-    let plan =
-        |keep, now| start(&Retention::new(keep, Duration::MAX).plan(&log(), now, &[], None, false));
+    let plan = |keep, now| {
+        start(&Retention::new(keep, Duration::MAX).plan(&log(), now, &[], Stops::default(), false))
+    };
     let now = Some(hours(110));
     assert_eq!([1000, 999, 300, 1].map(|max| plan(bytes_max(max), now)), [0, 100, 700, 900]);
     let both = Keep { age_max: Some(hours(5)), ..bytes_max(800) };
@@ -97,7 +103,7 @@ fn s43_moved_bytes_push_nothing_out_of_the_log_while_the_disks_have_room() {
         let mut retention = Retention::new(bytes_max(300), Duration::MAX);
         let [moved, length_max] = [moved, length_max].map(Length::new);
         retention.set_leeway(Leeway { moved, length_max });
-        start(&retention.plan(&log(), None, &[], None, false))
+        start(&retention.plan(&log(), None, &[], Stops::default(), false))
     };
     assert_eq!([plan(0, 900), plan(400, 900), plan(400, 500), plan(400, 0)], [700, 300, 500, 700]);
 }
@@ -110,7 +116,7 @@ fn s43_a_new_leader_knows_for_how_long_a_cursor_has_held() {
             &log(),
             Some(now),
             &names,
-            None,
+            Stops::default(),
             is_full,
         );
         (start(&plan), plan.hold.map(|hold| (hold.cursor, hold.bytes, hold.left_s)))
@@ -126,7 +132,7 @@ fn s43_a_new_leader_knows_for_how_long_a_cursor_has_held() {
 fn s43_a_hold_that_the_leader_saw_begin_ends_on_time() {
     let (log, names) = (log(), [cursor("dead", 0)]);
     let mut retention = Retention::new(bytes_max(950), Duration::MAX);
-    let mut plan = |now| start(&retention.plan(&log, Some(now), &names, None, false));
+    let mut plan = |now| start(&retention.plan(&log, Some(now), &names, Stops::default(), false));
     assert_eq!(plan(hours(109)), 0);
     assert_eq!(plan(hours(119) - Duration::from_millis(1)), 0);
     assert_eq!(plan(hours(119)), 100);
@@ -136,6 +142,22 @@ fn s43_a_hold_that_the_leader_saw_begin_ends_on_time() {
 fn s43_limits_that_may_be_new_leave_a_reader_an_hour() {
     let (log, names) = (log(), [cursor("alive", 0)]);
     let mut retention = Retention::new(bytes_max(300), Duration::ZERO);
-    let mut plan = |now| start(&retention.plan(&log, Some(hours(now)), &names, None, false));
+    let mut plan =
+        |now| start(&retention.plan(&log, Some(hours(now)), &names, Stops::default(), false));
     assert_eq!([plan(500), plan(501)], [0, 700]);
+}
+
+#[test]
+fn s44_neither_hold_max_nor_a_full_disk_lets_retention_pass_an_archive() {
+    let names = [cursor("archive/dead@1", 0), cursor("archive/s3://b", 200)];
+    let plan = |archive, is_full| {
+        let stops = Stops { hold: None, archive: Some(Offset::new(archive)) };
+        let mut retention = Retention::new(bytes_max(300), Duration::MAX);
+        let plan =
+            retention.plan(&log(), Some(hours(110 + 9000 * archive)), &names, stops, is_full);
+        assert!(plan.hold.is_none() && plan.holding.is_empty(), "no archive loses entries");
+        (start(&plan), plan.overdue.waits_for_archive)
+    };
+    assert_eq!([plan(200, false), plan(200, true)], [(200, true); 2]);
+    assert_eq!([plan(0, false), plan(900, false)], [(0, true), (700, false)]);
 }

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use loglog_client::{Offset, PartKind};
+use loglog_client::Offset;
 
 use super::{Budget, Facts, Piece, Plan, Stay};
 
@@ -69,9 +69,7 @@ impl Facts {
     /// way for them. Returns the extents that only lack their check.
     pub(super) fn drop_archived(&self, pieces: &mut Vec<Piece>) -> Vec<Range<Offset>> {
         let (Archived { listed, is_failing, .. }, mut unchecked) = (&self.archived, Vec::new());
-        let mut cursors = self.holds.saved_cursors.iter();
-        let is_filled =
-            !is_failing && cursors.any(|(_, name)| PartKind::of(name) == Some(PartKind::Archive));
+        let is_filled = !is_failing && self.holds.has_archive();
         pieces.retain_mut(|piece| {
             if piece.is_leaving() && piece.needs_packing {
                 match is_filled {

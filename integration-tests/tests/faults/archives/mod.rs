@@ -3,6 +3,7 @@
 mod archive;
 mod copy;
 mod holds;
+mod positions;
 mod readers;
 mod restore;
 mod retention;
