@@ -20,6 +20,17 @@ use crate::transport::{Connector, SILENCE_MAX};
 /// Far more than the bundle of all public authorities has.
 const CA_BUNDLE_BYTES_MAX: usize = 4 << 20;
 
+/// Servers that speak S3 differ in the requests that they know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Dialect {
+    /// Uploads carry a checksum, which a bucket with Object Lock needs. Each object is deleted with
+    /// a plain `DELETE`.
+    Usual,
+    WithoutChecksums,
+    /// Deletes with `DeleteObjects`, for a proxy that lets no `DELETE` pass.
+    DeletesByPost,
+}
+
 pub(crate) struct Bucket {
     pub(crate) objects: Arc<dyn ObjectStore>,
     pages: Box<dyn PaginatedListStore>,
@@ -30,9 +41,8 @@ pub(crate) struct Bucket {
 }
 
 impl Bucket {
-    /// Credentials and endpoints come from the environment. Uploads to S3 need a checksum if the
-    /// bucket has Object Lock.
-    pub(crate) fn open(url: &str, sends_checksums: bool) -> Result<Self, Box<dyn Error>> {
+    /// Credentials and endpoints come from the environment.
+    pub(crate) fn open(url: &str, dialect: Dialect) -> Result<Self, Box<dyn Error>> {
         choose_cryptography();
         let (scheme, rest) = url.split_once("://").unwrap_or_default();
         let prefix = Path::parse(rest.split_once('/').unwrap_or_default().1)?;
@@ -50,7 +60,9 @@ impl Bucket {
         }
         match scheme {
             "s3" => {
-                let mut s3 = AmazonS3Builder::from_env();
+                let mut s3 = AmazonS3Builder::from_env()
+                    .with_disable_bulk_delete(dialect != Dialect::DeletesByPost);
+                let sends_checksums = dialect != Dialect::WithoutChecksums;
                 if sends_checksums && s3.get_config_value(&AmazonS3ConfigKey::Checksum).is_none() {
                     s3 = s3.with_checksum_algorithm(Checksum::SHA256);
                 }
@@ -58,7 +70,9 @@ impl Bucket {
                 let can_seek = is_off(s3.get_config_value(&AmazonS3ConfigKey::S3Express));
                 open!(s3, can_seek)
             }
-            "gs" => open!(GoogleCloudStorageBuilder::from_env(), true),
+            "gs" => {
+                open!(GoogleCloudStorageBuilder::from_env().with_disable_bulk_delete(true), true)
+            }
             "az" => {
                 let azure = environment.complete(MicrosoftAzureBuilder::from_env());
                 let can_seek = is_off(azure.get_config_value(&AzureConfigKey::UseEmulator));

@@ -8,6 +8,9 @@ use loglog_proto::header::HEADER;
 use loglog_proto::limits::POSITION_MAX;
 use loglog_proto::{Length, Offset};
 
+/// More than the largest segment has, which is 1 GiB and one batch. No read allocates more.
+pub(crate) const OBJECT_BYTES_MAX: u64 = (1 << 30) + (32 << 20);
+
 /// An object that stands for the log from `from` to `to`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Object {
@@ -80,7 +83,8 @@ impl Object {
             [to, point, what, crc, "thin"] => {
                 let statement = Statement::parse(point, what)?;
                 let table_crc = u32::from_str_radix(crc, 16).ok()?;
-                Self::of(first..offset(to)?, Form::Thin { statement, table_crc, size })
+                let to = offset(to).filter(|to| to.get() <= first.get() + OBJECT_BYTES_MAX)?;
+                Self::of(first..to, Form::Thin { statement, table_crc, size })
             }
             [from, point, what, "gone"] => {
                 let form = Form::Gone(Statement::parse(point, what)?);
@@ -169,6 +173,8 @@ mod tests {
             assert_eq!(Object::parse(name, 74), Some(Object { form, ..sealed }));
         }
         let backwards = Object { to: Offset::ZERO, form: Form::Part, ..sealed }.name();
+        let endless = "0000000000000100.0000010000000000-0000000000000500-all-000000ab.thin";
+        assert_eq!(Object::parse(endless, 74), None);
         for name in ["100.seg", "ffffffffffffffff.seg", "0000000000000100.seg#1", &backwards, ""] {
             assert_eq!(Object::parse(name, u64::MAX), None, "{name}");
         }

@@ -1,7 +1,8 @@
 //! The one policy for requests to a store that fail.
 //!
-//! A request is repeated through an outage, and a refusal is returned at once. After both, the next
-//! request for the same action waits. So callers may repeat what has failed in a tight loop.
+//! A request is repeated through an outage or throttling, and a refusal is returned at once. After
+//! both, the next request for the same action waits. So callers may repeat what has failed in a
+//! tight loop.
 //!
 //! One refusal counts as an outage: a denied read or listing, after the store has allowed one. That
 //! passes when credentials or policies are being replaced, and would end a restore of hours. A
@@ -13,7 +14,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-use crate::failure::{Failure, is_denial};
+use crate::failure::{Failure, Kind, Refusal};
 use crate::notice::notice;
 use crate::transport::SILENCE_MAX;
 
@@ -76,22 +77,21 @@ impl Retries {
                 sleep_until(backoff.next).await;
             }
             let began = Instant::now();
-            let outcome = attempt().await;
-            let is_denied = outcome.as_ref().is_err_and(is_denial);
-            let outcome = outcome.map_err(|error| Failure::of(&error));
-            let now = Instant::now();
-            let why = match &outcome {
-                Err(Failure::Outage(why)) => why,
-                Err(Failure::Refusal(why)) if is_denied && self.may_denial_pass(action) => why,
-                Err(Failure::NotFound(_)) if action == "read" => {
-                    return self.answered(action, outcome);
-                }
-                Err(Failure::Refusal(_) | Failure::NotFound(_)) => {
-                    self.failed(action, began, now);
-                    return outcome;
-                }
-                Ok(_) | Err(Failure::Cold) => return self.answered(action, outcome),
+            let failure = match attempt().await {
+                Ok(done) => return self.answered(action, Ok(done)),
+                Err(error) => Failure::of(&error),
             };
+            let now = Instant::now();
+            match failure.kind {
+                Kind::Throttled | Kind::Unreachable => {}
+                Kind::Refused(Refusal::Credentials) if self.may_denial_pass(action) => {}
+                Kind::Cold => return self.answered(action, Err(failure)),
+                Kind::Absent if action == "read" => return self.answered(action, Err(failure)),
+                Kind::Refused(_) | Kind::Absent => {
+                    self.failed(action, began, now);
+                    return Err(failure);
+                }
+            }
             if now - began > LONG_ATTEMPT && long_attempts < LONG_ATTEMPTS_MAX {
                 (outage_began, long_attempts) = (None, long_attempts + 1);
                 self.state().failing.remove(action);
@@ -99,9 +99,9 @@ impl Retries {
             self.failed(action, began, now);
             let limit = if self.state().allowed.is_empty() { FIRST_OUTAGE_MAX } else { OUTAGE_MAX };
             if now - *outage_began.get_or_insert(now) >= limit {
-                return outcome;
+                return Err(failure);
             }
-            self.tell(&format!("cannot {action} {object}: {why}"));
+            self.tell(&format!("cannot {action} {object}: {failure}"));
         }
     }
 

@@ -5,6 +5,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use loglog_proto::entry::{EntryError, EntryRef};
 use loglog_proto::header::SegmentHeader;
+use loglog_proto::limits::BATCH_BYTES_MAX;
 use loglog_proto::walk::{BatchError, whole_batches};
 use loglog_proto::{Index, Length, Offset};
 
@@ -85,14 +86,19 @@ impl Archive {
 
     async fn check_part(&self, part: &Object) -> Result<(), ArchiveError> {
         let header = self.header(part).await?;
-        let at = part.position(part.from)..part.position(part.to);
-        let bytes = self.owner_of(part).store.read(part, at).await?;
-        let whole = whole_batches(part.from, &bytes, header.term, u64::MAX);
-        match whole.stop {
-            Some(error) => Err(self.damaged(part, error)),
-            None if whole.end < part.to => Err(self.damaged(part, "it is cut short")),
-            None => Ok(()),
+        let (owner, mut at) = (self.owner_of(part), part.from);
+        // The name may claim any size, so each read is only as long as the longest batch.
+        while at < part.to {
+            let to = part.to.min(at + Length::of(BATCH_BYTES_MAX));
+            let bytes = owner.store.read(part, part.position(at)..part.position(to)).await?;
+            let whole = whole_batches(at, &bytes, header.term, u64::MAX);
+            match whole.stop {
+                Some(error) => return Err(self.damaged(part, error)),
+                None if whole.end == at => return Err(self.damaged(part, "it is cut short")),
+                None => at = whole.end,
+            }
         }
+        Ok(())
     }
 }
 

@@ -19,12 +19,12 @@ use object_store::{GetOptions, GetResultPayload, ObjectStore, ObjectStoreExt as 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::bucket::Bucket;
+use crate::bucket::{Bucket, Dialect};
 use crate::error::ArchiveError;
-use crate::failure::{Failure, is_denial, with_cause};
+use crate::failure::{Failure, Kind, Refusal, with_cause};
 use crate::folder::Folder;
 use crate::notes::{self, Note};
-use crate::object::Object;
+use crate::object::{OBJECT_BYTES_MAX, Object};
 use crate::origin::Origin;
 use crate::retry::Retries;
 
@@ -107,8 +107,16 @@ pub(crate) struct Store {
     pub(crate) retries: Retries,
     objects: Arc<dyn ObjectStore>,
     place: StoreBackend,
-    /// For uploads, once the server has refused one for its checksum and taken it without.
-    without_checksums: OnceLock<Arc<dyn ObjectStore>>,
+    uploads: Fallback,
+    deletions: Fallback,
+}
+
+/// Another dialect for one kind of request.
+#[derive(Debug)]
+struct Fallback {
+    dialect: Dialect,
+    /// Set once the server has refused the usual request, and has taken this one.
+    objects: OnceLock<Arc<dyn ObjectStore>>,
 }
 
 #[derive(Debug)]
@@ -145,13 +153,15 @@ impl Store {
                     (url, Arc::new(files), StoreBackend::Folder(Arc::new(Folder::new(path))))
                 }
                 None => {
-                    let bucket = Bucket::open(url, true)?;
+                    let bucket = Bucket::open(url, Dialect::Usual)?;
                     let url = url.trim_end_matches('/').to_owned();
                     (url, Arc::clone(&bucket.objects), StoreBackend::Bucket(bucket))
                 }
             };
             let retries = Retries::default();
-            Ok(Self { url, retries, objects, place, without_checksums: OnceLock::new() })
+            let [uploads, deletions] = [Dialect::WithoutChecksums, Dialect::DeletesByPost]
+                .map(|dialect| Fallback { dialect, objects: OnceLock::new() });
+            Ok(Self { url, retries, objects, place, uploads, deletions })
         };
         open().map_err(|error| unusable(url, &*error))
     }
@@ -275,12 +285,15 @@ impl Store {
         object: &Object,
         at: Range<u64>,
     ) -> Result<Bytes, ArchiveError> {
+        if at.end - at.start > OBJECT_BYTES_MAX {
+            return Err(self.damaged(object, "it is larger than any segment"));
+        }
         let name = object.name();
         let path = Path::from(&*name);
         let attempt = || async {
             match self.get_range(&path, at.clone()).await {
                 Ok(bytes) => Ok((bytes.len() as u64 == at.end - at.start).then_some(bytes)),
-                Err(error) if matches!(Failure::of(&error), Failure::Refusal(_)) => {
+                Err(error) if matches!(Failure::of(&error).kind, Kind::Refused(_)) => {
                     let is_short = self.objects.head(&path).await.is_ok_and(|it| it.size < at.end);
                     if is_short { Ok(None) } else { Err(error) }
                 }
@@ -348,20 +361,28 @@ impl Store {
             let (path, payload, mode) = (Path::from(name), bytes.clone().into(), mode.clone());
             async move { objects.put_opts(&path, payload, mode.into()).await.map(drop) }
         };
-        if let Some(objects) = self.without_checksums.get() {
-            return put(Arc::clone(objects)).await;
+        self.in_known_dialect(&self.uploads, put).await
+    }
+
+    /// Sends `request`. If a server that speaks S3 refuses its form, it tries the `fallback`.
+    async fn in_known_dialect<F: Future<Output = object_store::Result<()>>>(
+        &self,
+        fallback: &Fallback,
+        request: impl Fn(Arc<dyn ObjectStore>) -> F,
+    ) -> object_store::Result<()> {
+        if let Some(objects) = fallback.objects.get() {
+            return request(Arc::clone(objects)).await;
         }
-        let Err(error) = put(Arc::clone(&self.objects)).await else { return Ok(()) };
-        // Some servers that speak S3 know no checksums.
-        let is_about_checksum = |why: &str| {
-            why.to_ascii_lowercase().contains("checksum") || why.contains("NotImplemented")
+        let Err(error) = request(Arc::clone(&self.objects)).await else { return Ok(()) };
+        if !self.url.starts_with("s3:") || Failure::of(&error).kind != Kind::Refused(Refusal::Form)
+        {
+            return Err(error);
+        }
+        let Some(bucket) = Bucket::open(&self.url, fallback.dialect).ok() else {
+            return Err(error);
         };
-        let is_unknown = self.url.starts_with("s3:")
-            && matches!(Failure::of(&error), Failure::Refusal(why) if is_about_checksum(&why));
-        let bucket = is_unknown.then(|| Bucket::open(&self.url, false).ok()).flatten();
-        let Some(objects) = bucket.map(|bucket| bucket.objects) else { return Err(error) };
-        put(Arc::clone(&objects)).await.map_err(|_| error)?;
-        self.without_checksums.get_or_init(|| objects);
+        request(Arc::clone(&bucket.objects)).await.map_err(|_| error)?;
+        fallback.objects.get_or_init(|| bucket.objects);
         Ok(())
     }
 
@@ -381,9 +402,11 @@ impl Store {
     }
 
     pub(crate) async fn delete_named(&self, name: &str) -> Result<(), ArchiveError> {
-        let deleted = self.change(self.objects.delete(&Path::from(name))).await;
+        let delete =
+            |objects: Arc<dyn ObjectStore>| async move { objects.delete(&Path::from(name)).await };
+        let deleted = self.change(self.in_known_dialect(&self.deletions, delete)).await;
         match deleted.map_err(|error| Failure::of(&error)) {
-            Ok(()) | Err(Failure::NotFound(_)) => Ok(()),
+            Ok(()) | Err(Failure { kind: Kind::Absent, .. }) => Ok(()),
             Err(failure) => Err(error("delete", format!("{}/{name}", self.url), failure)),
         }
     }
@@ -441,9 +464,10 @@ impl Store {
 
     /// Fails only if the store denies writes. It tries to create `description`, which exists.
     pub(crate) async fn try_writing(&self, description: &Description) -> Result<(), ArchiveError> {
-        match self.put_once(DESCRIPTION, &encode(description), PutMode::Create).await {
-            Err(denial) if is_denial(&denial) => {
-                Err(error("write", format!("{}/{DESCRIPTION}", self.url), Failure::of(&denial)))
+        let tried = self.put_once(DESCRIPTION, &encode(description), PutMode::Create).await;
+        match tried.map_err(|error| Failure::of(&error)) {
+            Err(denial) if denial.kind == Kind::Refused(Refusal::Credentials) => {
+                Err(error("write", format!("{}/{DESCRIPTION}", self.url), denial))
             }
             _ => Ok(()),
         }
@@ -471,12 +495,10 @@ pub(crate) fn folder_of(url: &str) -> Option<&str> {
 }
 
 fn error(action: &'static str, object: String, failure: Failure) -> ArchiveError {
-    match failure {
-        Failure::NotFound(_) if action == "read" => ArchiveError::Gone { object },
-        Failure::Cold => ArchiveError::Cold { object },
-        Failure::NotFound(why) | Failure::Refusal(why) | Failure::Outage(why) => {
-            ArchiveError::Store { action, object, why }
-        }
+    match failure.kind {
+        Kind::Absent if action == "read" => ArchiveError::Gone { object },
+        Kind::Cold => ArchiveError::Cold { object },
+        _ => ArchiveError::Store { action, object, why: failure.why },
     }
 }
 

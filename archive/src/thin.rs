@@ -84,6 +84,10 @@ impl Table {
         if size <= start {
             return Err(damaged());
         }
+        // Expiry stores a thin object only if it is smaller than its segment.
+        if size > object.position(object.to) {
+            return Err(store.damaged(object, "it is larger than its segment"));
+        }
         let mut bytes = store.read(object, start..size.min(HEAD_BYTES)).await?;
         let count = bytes.clone().try_get_u32_le().map_err(|_| damaged())?;
         let length = 4 + ROW_BYTES * u64::from(count);

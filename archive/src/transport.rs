@@ -3,6 +3,8 @@
 //! A download has a limit for each wait. The library shows no progress of an upload, so the kernel
 //! watches that: reqwest sets `TCP_USER_TIMEOUT` to 30 s. The wait for the answer begins when the
 //! last byte has been handed over.
+//!
+//! Each request that fails, also on a simulated machine, ends with a typed [`Failure`].
 
 use std::io;
 use std::pin::pin;
@@ -10,14 +12,16 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use http_body_util::BodyExt as _;
+use http_body_util::{BodyExt as _, Limited};
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
-    ReqwestConnector,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse,
+    HttpResponseBody, HttpService, ReqwestConnector,
 };
 use object_store::{Certificate, ClientConfigKey, ClientOptions, PutPayload};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
+
+use crate::failure::Failure;
 
 /// A request fails when nothing has arrived for so long.
 pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(30);
@@ -27,6 +31,12 @@ const BUFFERED_MAX: u32 = 4 << 20;
 const RATE_MIN: u32 = 64 << 10;
 /// An upload is handed over in such pieces, so that no layer takes it all at once.
 const PIECE_BYTES: usize = 64 << 10;
+/// Far more than a store's explanation of a failure has.
+const EXPLANATION_BYTES_MAX: usize = 64 << 10;
+/// Far more than a page of a listing has. Only a read of a range may bring more.
+const DOCUMENT_BYTES_MAX: usize = 32 << 20;
+/// Marks the request for a token of EC2's metadata service.
+const METADATA_TOKEN_HEADER: &str = "x-aws-ec2-metadata-token-ttl-seconds";
 
 /// Makes the library's HTTP clients.
 #[derive(Debug)]
@@ -39,7 +49,7 @@ pub(crate) struct Connector {
 impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
         if loglog_platform::machine::here().is_some() {
-            return Ok(HttpClient::new(crate::simulated::Transport));
+            return Ok(HttpClient::new(Typed(crate::simulated::Transport)));
         }
         let plain = options.clone().with_timeout_disabled();
         let options =
@@ -48,12 +58,12 @@ impl HttpConnector for Connector {
             Some(_) => options.clone(),
             None => options.clone().with_read_timeout(self.silence_max),
         };
-        Ok(HttpClient::new(Transport {
+        Ok(HttpClient::new(Typed(Transport {
             silence_max: self.silence_max,
             downloads: client(downloads)?,
             // That limit would count the whole upload as silence.
             uploads: client(options.with_read_timeout_disabled())?,
-        }))
+        })))
     }
 }
 
@@ -64,6 +74,59 @@ fn client(options: ClientOptions) -> object_store::Result<HttpClient> {
     library.connect(&options).or_else(|error| {
         library.connect(&options.with_no_system_certificates(true)).map_err(|_| error)
     })
+}
+
+/// Turns all that is no success into a [`Failure`], and limits the size of answers.
+#[derive(Debug)]
+struct Typed<T>(T);
+
+impl<T: HttpService> HttpService for Typed<T> {
+    fn call<'own, 'call>(
+        &'own self,
+        request: HttpRequest,
+    ) -> BoxFuture<'call, Result<HttpResponse, HttpError>>
+    where
+        'own: 'call,
+        Self: 'call,
+    {
+        // The library needs the status of this one, for AWS_IMDSV1_FALLBACK.
+        if request.headers().contains_key(METADATA_TOKEN_HEADER) {
+            return Box::pin(self.0.call(request));
+        }
+        Box::pin(async move {
+            self.exchange(request).await.map_err(|it| HttpError::new(HttpErrorKind::Unknown, it))
+        })
+    }
+}
+
+impl<T: HttpService> Typed<T> {
+    async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, Failure> {
+        let (uri, is_range) = (request.uri(), request.headers().contains_key("range"));
+        let (scheme, host) = (uri.scheme_str().unwrap_or_default(), uri.host().unwrap_or_default());
+        let port = uri.port().map(|it| format!(":{it}")).unwrap_or_default();
+        let server = format!("{scheme}://{host}{port}");
+        let unanswered = |error| Failure::of_exchange(&server, &error);
+        let answer = self.0.call(request).await.map_err(unanswered)?;
+        let status = answer.status();
+        if status.is_success() {
+            let limit = if is_range { usize::MAX } else { DOCUMENT_BYTES_MAX };
+            return Ok(answer.map(|body| limited(body, limit)));
+        }
+        let body = match limited(answer.into_body(), EXPLANATION_BYTES_MAX).bytes().await {
+            Ok(body) => body,
+            // No store sends so long a page.
+            Err(error) if error.kind() == HttpErrorKind::Decode => Bytes::new(),
+            Err(error) => return Err(unanswered(error)),
+        };
+        Err(Failure::of_answer(&server, status, &body))
+    }
+}
+
+fn limited(body: HttpResponseBody, bytes_max: usize) -> HttpResponseBody {
+    HttpResponseBody::new(Limited::new(body, bytes_max).map_err(|error| match error.downcast() {
+        Ok(own) => *own,
+        Err(too_long) => HttpError::new_boxed(HttpErrorKind::Decode, too_long),
+    }))
 }
 
 #[derive(Debug)]
@@ -140,10 +203,12 @@ pub(crate) async fn within<T>(
 
 #[cfg(test)]
 mod tests {
+    use std::error::Error as _;
     use std::io::{Read as _, Write as _};
     use std::net::{TcpListener, TcpStream};
 
     use super::*;
+    use crate::failure::Kind;
 
     const SILENCE: Duration = Duration::from_millis(100);
 
@@ -166,7 +231,9 @@ mod tests {
     async fn a_server_that_never_answers_is_given_up() {
         for length in [0, PIECE_BYTES + 1] {
             let swallow = |mut socket| drop(io::copy(&mut socket, &mut io::sink()));
-            assert_eq!(send(length, swallow).await.unwrap_err().kind(), HttpErrorKind::Timeout);
+            let error = send(length, swallow).await.unwrap_err();
+            let failure: &Failure = error.source().unwrap().downcast_ref().unwrap();
+            assert_eq!(failure.kind, Kind::Unreachable, "{failure}");
         }
     }
 

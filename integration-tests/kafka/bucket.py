@@ -62,11 +62,9 @@ class Handler(BaseHTTPRequestHandler):
             return 503, b"<html>\n<p>Back soon</p>\n</html>", {}
         if caller != "writer" and (caller != "reader" or self.command != "GET"):
             return 403, b"<Error><Code>AccessDenied</Code></Error>", {}
-        if self.command == "POST":
-            name = re.findall("<Key>(.*?)<", sent.decode())[0]
+        if self.command == "DELETE":
             bucket.objects.pop(name, None)
-            done = f"<DeleteResult><Deleted><Key>{name}</Key></Deleted></DeleteResult>"
-            return 200, done.encode(), {}
+            return 204, b"", {}
         if self.command == "PUT":
             if "If-None-Match" in self.headers and name in bucket.objects:
                 return 412, b"", {}
@@ -90,4 +88,4 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_PUT = do_POST = answer
+    do_GET = do_PUT = do_DELETE = answer

@@ -2,6 +2,7 @@
 
 use std::cell::Cell;
 use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -123,6 +124,75 @@ fn every_command_outlasts_an_outage_and_says_so() {
         bucket.refuse(move |it| it.key.ends_with(".seg").then(|| failures.next()).flatten());
         let said = ends_with(0, &mut bucket.command(line));
         assert!(said.contains("SlowDown") && said.contains("trying again"), "{line}");
+    }
+}
+
+#[test]
+fn a_restore_repeats_what_a_key_service_throttles() {
+    let (dir, bucket) = (Scratch::new(), Bucket::start());
+    let (node, log) = dir.node("data", &[]);
+    append(&log, 0..100);
+    ends_with(0, &mut archive(&bucket, node.address(), ""));
+    let mut failures = [(400, "ThrottlingException"), (400, "KMS.ThrottlingException")].into_iter();
+    bucket.refuse(move |it| it.key.ends_with(".seg").then(|| failures.next()).flatten());
+    ends_with(0, &mut bucket.command(&format!("restore s3://b/log {}", dir.path("restored"))));
+}
+
+#[test]
+fn a_404_without_the_code_for_a_missing_key_is_no_missing_object() {
+    let (dir, bucket) = (Scratch::new(), Bucket::start());
+    let (node, log) = dir.node("data", &[]);
+    append(&log, 0..100);
+    ends_with(0, &mut archive(&bucket, node.address(), ""));
+    let mut failures = [(404, ""); 2].into_iter();
+    bucket.refuse(move |it| (it.key == DESCRIPTION).then(|| failures.next()).flatten());
+    let said = ends_with(0, &mut bucket.command("archive check s3://b/log"));
+    assert!(said.contains("behind a proxy") && said.contains("trying again"), "{said}");
+
+    bucket.refuse(|it| (it.key == DESCRIPTION).then_some((404, "NoSuchBucket")));
+    let said = ends_with(5, &mut bucket.command("archive check s3://b/log"));
+    assert!(said.contains("refuses it: 404 Not Found: NoSuchBucket"), "{said}");
+}
+
+#[test]
+fn replaced_parts_are_deleted_where_the_server_knows_only_one_way_to_delete() {
+    let dir = Scratch::new();
+    let (node, log) = dir.node("data", &[]);
+    for (unknown, refusal) in [("POST", (501, "NotImplemented")), ("DELETE", (405, ""))] {
+        let bucket = Bucket::start();
+        bucket.refuse(move |it| (it.method == unknown).then_some(refusal));
+        append(&log, 0..1);
+        ends_with(0, &mut archive(&bucket, node.address(), ""));
+        let part = bucket.keys(".part").remove(0);
+        append(&log, 0..200);
+        ends_with(0, &mut archive(&bucket, node.address(), ""));
+        assert!(!bucket.keys(".part").contains(&part), "without {unknown}");
+    }
+}
+
+#[test]
+fn an_object_that_claims_a_terabyte_is_damaged() {
+    let dir = Scratch::new();
+    let (node, log) = dir.node("data", &[]);
+    append(&log, 0..100);
+    for ending in ["part", "seg", "thin"] {
+        let url = dir.path(ending);
+        run!(0, "archive {url} --endpoints {}", node.address());
+        let (first, end) = (files(&url, ".seg").remove(0), 1_u64 << 40);
+        let name = match ending {
+            "part" => format!("{url}/{0:016x}.{0:016x}-{end:016x}.part", 0),
+            "seg" => format!("{url}/{:016x}.seg", 0),
+            _ => format!("{url}/{0:016x}.{1:016x}-{0:016x}-dead-00000000.thin", 0, 1000),
+        };
+        fs::rename(first, &name).unwrap();
+        let file = File::options().write(true).open(&name).unwrap();
+        file.set_len(64 + end).unwrap();
+        if ending == "thin" {
+            // The count of its table's rows.
+            file.write_all_at(&u32::MAX.to_le_bytes(), 64).unwrap();
+        }
+        let said = run!(7, "archive check {url}");
+        assert!(said.contains(&format!("{ending} is damaged")), "{said}");
     }
 }
 

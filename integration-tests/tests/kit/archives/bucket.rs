@@ -22,7 +22,7 @@ pub(crate) struct Request {
     pub(crate) head: String,
 }
 
-/// The status and the code with which to refuse a request.
+/// The status and the code with which to refuse a request. Without a code, a proxy answers.
 type Rule = Box<dyn FnMut(&Request) -> Option<(u16, &'static str)> + Send>;
 
 #[derive(Default)]
@@ -84,9 +84,18 @@ impl Bucket {
     /// `loglog` with made-up credentials. Without any it would ask a cloud's metadata address.
     pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = command(line);
-        command.env_clear().env("AWS_ENDPOINT", &self.endpoint).env("AWS_ALLOW_HTTP", "true");
-        command.env("AWS_ACCESS_KEY_ID", "tester").env("AWS_SECRET_ACCESS_KEY", "secret");
+        command.env_clear().envs(self.variables());
         command
+    }
+
+    /// The environment of a program that uses this bucket.
+    pub(crate) fn variables(&self) -> [(&'static str, String); 4] {
+        [
+            ("AWS_ENDPOINT", self.endpoint.clone()),
+            ("AWS_ALLOW_HTTP", "true".to_owned()),
+            ("AWS_ACCESS_KEY_ID", "tester".to_owned()),
+            ("AWS_SECRET_ACCESS_KEY", "secret".to_owned()),
+        ]
     }
 }
 
@@ -127,12 +136,19 @@ impl State {
         self.requests.push(request.clone());
         let Request { method, key, head } = request;
         let plain = |status, text: String| (status, String::new(), text.into_bytes());
-        let refusal = |(status, code)| plain(status, format!("<Error><Code>{code}</Code></Error>"));
+        let refusal = |(status, code)| match code {
+            "" => plain(status, "page not found\n".to_owned()),
+            _ => plain(status, format!("<Error><Code>{code}</Code></Error>")),
+        };
         if let Some(refused) = self.rule.as_mut().and_then(|rule| rule(request)) {
             return refusal(refused);
         }
         match (&**method, self.objects.get(key)) {
             ("LIST", _) => plain(200, self.list(head)),
+            ("DELETE", _) => {
+                self.objects.remove(key);
+                plain(204, String::new())
+            }
             ("POST", _) => {
                 let key = between(str::from_utf8(&body).unwrap(), "<Key>", "<").unwrap();
                 self.objects.remove(key);
