@@ -69,7 +69,7 @@ impl Archive {
         Ok(self.store.notes().await?.into_iter().filter_map(base).collect())
     }
 
-    /// The offsets of the segments that were noted as damaged, and still are.
+    /// The offsets of the segments that were noted as damaged, and cannot be read back as sound.
     ///
     /// # Errors
     /// [`ArchiveError`] if the store does not answer.
@@ -77,7 +77,7 @@ impl Archive {
         let mut ranges = Vec::new();
         for base in self.noted_damage().await? {
             match self.read_back(base).await {
-                Err(ArchiveError::Damaged { .. }) => {
+                Err(ArchiveError::Damaged { .. } | ArchiveError::Cold { .. }) => {
                     ranges.extend(self.contents().holding(base).map(|it| it.range()));
                 }
                 Err(error) if error.is_retryable() => return Err(error),
@@ -92,9 +92,11 @@ impl Archive {
     /// # Errors
     /// [`ArchiveError`] if the store cannot be written.
     pub async fn note_damage(&self, base: Offset, is_damaged: bool) -> Result<(), ArchiveError> {
-        match is_damaged {
-            true => self.store.put_note(&Note::Damaged(base)).await,
-            false => self.store.delete_note(&Note::Damaged(base)).await,
+        let note = Note::Damaged(base);
+        if is_damaged {
+            self.store.put_note(&note).await
+        } else {
+            self.store.delete_note(&note).await
         }
     }
 }

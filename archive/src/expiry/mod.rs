@@ -5,6 +5,7 @@
 //! unneeded at its point stays unneeded.
 
 mod plan;
+mod sweep;
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -12,7 +13,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use futures_util::{StreamExt as _, stream};
 use loglog_client::Entry;
 use loglog_client::checkpoint::{HISTORY, Named};
 use loglog_proto::entry::Kind;
@@ -21,9 +22,9 @@ use loglog_proto::versions::GAPS_IN_ARCHIVES;
 use loglog_proto::{Length, Offset, walk};
 
 use self::plan::Candidate;
+use self::sweep::Sweep;
 use crate::archive::Archive;
 use crate::error::ArchiveError;
-use crate::notes::Note;
 use crate::object::{Object, Statement};
 use crate::store::Description;
 use crate::thin::{self, Stretch};
@@ -58,14 +59,16 @@ pub struct Wanted {
 pub struct Expiry {
     /// The objects that have stayed, each with the needed bytes from which on it stays again.
     stays: Mutex<HashMap<Object, u64>>,
+    /// The replaced objects that could not be deleted, and how often.
+    undeleted: HashMap<Object, u32>,
 }
 
 impl Expiry {
     /// Lets go of all that is not `wanted`, as far as the last listing of `archive` shows it.
     ///
     /// # Errors
-    /// [`ArchiveError`]. The next round continues wherever this one has stopped. A damaged object
-    /// stays, and fails the round only after all others are done.
+    /// [`ArchiveError`]. The next round continues wherever this one has stopped. An object that
+    /// is damaged or cannot be deleted stays, and fails the round only after all others are done.
     pub async fn round(&mut self, archive: &Archive, wanted: Wanted) -> Result<(), ArchiveError> {
         let wanted = &wanted.in_order();
         // The takeover may have ended since the listing.
@@ -75,7 +78,8 @@ impl Expiry {
         {
             return Ok(());
         }
-        let (pins, mut damage) = (pins(archive, wanted.now).await?, None);
+        let notes = archive.store.notes().await?;
+        let (pins, mut failure) = (&plan::pins(&notes, wanted.now), None);
         let candidates = plan::candidates(&archive.contents(), wanted, &pins);
         let known = archive.contents().objects().to_vec();
         self.stays().retain(|object, _| known.binary_search(object).is_ok());
@@ -96,7 +100,7 @@ impl Expiry {
         for step in candidates.chunks(STEP_OBJECTS).chain([&[][..]]) {
             let mut dead = Vec::new();
             let tries: Vec<_> =
-                step.iter().map(|it| self.try_candidate(archive, wanted, it)).collect();
+                step.iter().map(|it| self.try_candidate(archive, wanted, pins, it)).collect();
             let mut tries = stream::iter(tries).buffered(at_once);
             while let Some(tried) = tries.next().await {
                 match tried {
@@ -104,17 +108,30 @@ impl Expiry {
                     // Another archiver was quicker.
                     Err(ArchiveError::Gone { .. } | ArchiveError::Expired { .. }) => {}
                     Err(error) if error.is_retryable() => return Err(error),
-                    Err(error) => damage = damage.or(Some(error)),
+                    Err(error) => failure = failure.or(Some(error)),
                 }
+            }
+            drop(tries);
+            for (range, _) in &dead {
+                plan::assert_may_expire(range, &[], wanted, pins);
             }
             let markers = plan::markers(&archive.contents(), dead);
             for marker in markers {
                 archive.store.put(&marker, Bytes::new()).await?;
                 archive.contents().insert(marker);
             }
-            delete_replaced(archive, wanted.now, at_once).await?;
+            let sweep = Sweep { archive, wanted, at_once, is_last: step.is_empty() };
+            match sweep.run(&mut self.undeleted).await {
+                Ok(refused) => failure = failure.or(refused),
+                Err(error) => {
+                    // The store may have lost the thin objects for which these stay.
+                    self.stays().retain(|it, _| !step.iter().any(|tried| tried.is_of(it)));
+                    return Err(error);
+                }
+            }
         }
-        damage.map_or(Ok(()), Err)
+        failure = failure.or(sweep::delete_ended_pins(archive, &notes, wanted.now).await);
+        failure.map_or(Ok(()), Err)
     }
 
     fn stays(&self) -> MutexGuard<'_, HashMap<Object, u64>> {
@@ -126,6 +143,7 @@ impl Expiry {
         &self,
         archive: &Archive,
         wanted: &Wanted,
+        pins: &[Range<Offset>],
         candidate: &Candidate,
     ) -> Result<Option<(Range<Offset>, Statement)>, ArchiveError> {
         let own = Statement { point: wanted.point, takes_entries: wanted.takes_entries };
@@ -139,15 +157,18 @@ impl Expiry {
         };
         let statement = object.statement().map_or(own, |it| it.and(own));
         let must_read = needed_bytes > 0 || !(wanted.takes_entries || object.statement().is_some());
-        let kept = match must_read {
-            true => needed_of(archive, wanted, object).await,
-            false => Ok(Some(Vec::new())),
-        };
+        let kept =
+            if must_read { needed_of(archive, wanted, object).await } else { Ok(Some(Vec::new())) };
         let kept = match kept {
             Err(ArchiveError::Damaged { .. })
                 if needed_bytes == 0 && had_no_users_entry(archive, &object.range()).await? =>
             {
                 Some(Vec::new())
+            }
+            // Nothing tells whether it has users' entries or history, and nothing can be copied.
+            Err(ArchiveError::Cold { .. }) => {
+                self.stays().insert(*object, u64::from(needed_bytes > 0));
+                return Ok(None);
             }
             kept => kept?,
         };
@@ -155,8 +176,19 @@ impl Expiry {
             self.stays().insert(*object, 0);
             return Ok(None);
         };
-        if kept.is_empty() {
+        if needed_bytes == 0 {
             return Ok(Some((object.range(), statement)));
+        }
+        if kept.is_empty() {
+            // A thin object lacks all that is needed of it. A marker would hide that loss.
+            self.stays().insert(*object, 1);
+            return Ok(None);
+        }
+        // A thin object may lack needed bytes from the start, but a whole one has them all.
+        if object.statement().is_none() {
+            let range = |(at, bytes): &Stretch| *at..*at + Length::of(bytes.len());
+            let ranges: Vec<_> = kept.iter().map(range).collect();
+            plan::assert_may_expire(&object.range(), &ranges, wanted, pins);
         }
         let (thin, bytes) =
             thin::encode(&archive.header(object).await?, object.to, statement, &kept);
@@ -174,19 +206,6 @@ impl Expiry {
 fn at_once(objects: &[Object]) -> usize {
     let largest = objects.iter().map(Object::size).fold(1, u64::max);
     Length::new(AT_ONCE_BYTES / largest).as_usize().clamp(1, AT_ONCE_MAX)
-}
-
-/// The ranges that restored logs need. It deletes the pins that have ended.
-async fn pins(archive: &Archive, now: Duration) -> Result<Vec<Range<Offset>>, ArchiveError> {
-    let mut ranges = Vec::new();
-    for note in archive.store.notes().await? {
-        match note {
-            Note::Pin { range, until, .. } if now < until => ranges.push(range),
-            Note::Pin { .. } => archive.store.delete_note(&note).await?,
-            Note::Damaged(_) => {}
-        }
-    }
-    Ok(ranges)
 }
 
 /// The needed bytes of an object, checked. `None` if it has entries that must stay.
@@ -214,11 +233,14 @@ async fn needed_of(
         keep(at, &bytes);
         at = scan.scanned().end;
     }
+    if at != object.to {
+        return Err(archive.damaged(object, "it ends inside an entry"));
+    }
     Ok(Some(kept))
 }
 
 /// For whole and checked entries that lie at `at`.
-fn has_users_entry_or_history(at: Offset, bytes: &Bytes) -> bool {
+pub(crate) fn has_users_entry_or_history(at: Offset, bytes: &Bytes) -> bool {
     let mut entries = walk::Entries::unchecked(at, bytes);
     let all = std::iter::from_fn(|| entries.next_entry().ok()?);
     all.filter(|it| it.prefix.kind == Kind::Data).any(|it| {
@@ -236,49 +258,17 @@ fn has_users_entry_or_history(at: Offset, bytes: &Bytes) -> bool {
 }
 
 /// Whether the next whole segment says that the last user's entry lies before the `lost` offsets (S48).
-async fn had_no_users_entry(archive: &Archive, lost: &Range<Offset>) -> Result<bool, ArchiveError> {
-    let Some(base) = archive.contents().next_whole(lost.end) else { return Ok(false) };
-    let found = service::search(base, &archive.read(base, OPENING_BYTES).await?.1);
-    Ok(matches!(found, Found::NoUsers(range) if range.start <= lost.start))
-}
-
-/// A restore pins first and lists then, while expiry states first and looks for pins then. So the
-/// restore sees each statement that costs it an object.
-async fn delete_replaced(
+pub(crate) async fn had_no_users_entry(
     archive: &Archive,
-    now: Duration,
-    at_once: usize,
-) -> Result<(), ArchiveError> {
-    let mut replaced = plan::replaced(&archive.contents());
-    let pins = if replaced.is_empty() { Vec::new() } else { pins(archive, now).await? };
-    replaced.retain(|(it, _)| !plan::is_pinned(&it.range(), &pins));
-    // Those of one segment go in turn, since one may be needed to make another again.
-    let each: Vec<_> =
-        replaced.chunk_by(|a, b| a.0.base == b.0.base).map(|it| delete(archive, it)).collect();
-    stream::iter(each).buffered(at_once).try_collect().await
-}
-
-/// Deletes each object that is `replaced` by another.
-async fn delete(archive: &Archive, replaced: &[(Object, Object)]) -> Result<(), ArchiveError> {
-    for (object, by) in replaced {
-        // The old object goes only once the store is known to have the new one without damage.
-        if !by.is_gone() {
-            match archive.stretches(by).await {
-                Err(ArchiveError::Gone { .. }) => continue,
-                // The next round makes it again, from the object that is still there.
-                Err(error @ ArchiveError::Damaged { .. })
-                    if archive.read_back(object.base).await.is_ok() =>
-                {
-                    archive.store.delete(by).await?;
-                    return Err(error);
-                }
-                checked => drop(checked?),
-            }
-        }
-        archive.store.delete(object).await?;
-        archive.contents().remove(object);
-    }
-    Ok(())
+    lost: &Range<Offset>,
+) -> Result<bool, ArchiveError> {
+    let Some(base) = archive.contents().next_whole(lost.end) else { return Ok(false) };
+    let opening = match archive.read(base, OPENING_BYTES).await {
+        Err(ArchiveError::Cold { .. }) => return Ok(false),
+        read => read?.1,
+    };
+    let found = service::search(base, &opening);
+    Ok(matches!(found, Found::NoUsers(range) if range.start <= lost.start))
 }
 
 #[cfg(test)]

@@ -1,11 +1,13 @@
 //! Decides from a listing what expiry does. It asks the store nothing.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use loglog_proto::Offset;
 
 use super::Wanted;
 use crate::contents::Contents;
+use crate::notes::Note;
 use crate::object::{Form, Object, Statement};
 
 /// What may be done with a sealed segment, or with a hole.
@@ -19,6 +21,21 @@ pub(super) enum Candidate {
     Hole(Range<Offset>),
 }
 
+impl Candidate {
+    pub(super) fn is_of(&self, object: &Object) -> bool {
+        matches!(self, Self::Dead(own) | Self::Sparse(own, _) if own == object)
+    }
+}
+
+/// The ranges that restored logs and backups need at the time `now` since 1970.
+pub(super) fn pins(notes: &[Note], now: Duration) -> Vec<Range<Offset>> {
+    let lasting = |note: &Note| match note {
+        Note::Pin { range, until, .. } if now < *until => Some(range.clone()),
+        _ => None,
+    };
+    notes.iter().filter_map(lasting).collect()
+}
+
 pub(super) fn overlap(one: &Range<Offset>, other: &Range<Offset>) -> Option<Range<Offset>> {
     Some(one.start.max(other.start)..one.end.min(other.end)).filter(|it| !it.is_empty())
 }
@@ -30,6 +47,8 @@ pub(super) fn is_pinned(range: &Range<Offset>, pins: &[Range<Offset>]) -> bool {
 impl Wanted {
     /// Sorts the needed ranges, and joins those that overlap.
     pub(super) fn in_order(mut self) -> Self {
+        // An empty range would end the search in `needed_in`.
+        self.needed.retain(|it| !it.is_empty());
         self.needed.sort_unstable_by_key(|it| it.start);
         self.needed.dedup_by(|next, last| {
             let joins = next.start <= last.end;
@@ -71,6 +90,21 @@ pub(super) fn candidates(
     });
     let holes = contents.holes().into_iter().filter(|it| is_free(it) && needed(it.clone()) == 0);
     objects.chain(holes.map(Candidate::Hole)).collect()
+}
+
+/// Asserts that a statement may leave out all of `range` but the `kept` parts. Only offsets of the
+/// plan come here, so nothing that a store holds can fail this.
+pub(super) fn assert_may_expire(
+    range: &Range<Offset>,
+    kept: &[Range<Offset>],
+    wanted: &Wanted,
+    pins: &[Range<Offset>],
+) {
+    assert!(range.end <= wanted.floor, "{range:?} reaches behind the floor {}", wanted.floor);
+    assert!(!is_pinned(range, pins), "{range:?} is pinned");
+    let bytes = |it: &Range<Offset>| (it.end - it.start).get();
+    let needed: u64 = wanted.needed_in(range.clone()).map(|it| bytes(&it)).sum();
+    assert_eq!(kept.iter().map(bytes).sum::<u64>(), needed, "needed bytes of {range:?}");
 }
 
 /// The objects that say that a range is gone, in order. Each comes with the furthest end so far.
@@ -115,12 +149,79 @@ pub(super) fn markers(contents: &Contents, dead: Vec<(Range<Offset>, Statement)>
     all.filter(|it| contents.gone().binary_search(it).is_err()).collect()
 }
 
-/// Each object that another one has replaced, with that one.
-pub(super) fn replaced(contents: &Contents) -> Vec<(Object, Object)> {
+/// An object, and the one that has replaced it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Replaced {
+    pub(super) object: Object,
+    pub(super) by: Object,
+}
+
+/// Each object that another one has replaced, in order.
+pub(super) fn replaced(contents: &Contents) -> Vec<Replaced> {
     let thinner = |object: &Object| {
         let all = contents.around(object.base).iter().filter(|it| it.statement().is_some());
-        all.max_by_key(|it| it.form).filter(|it| !object.is_gone() && it.form > object.form)
+        let newest = all.max_by_key(|it| it.form);
+        newest.filter(|it| !object.is_gone() && it.form > object.form && it.to >= object.to)
     };
     let (all, markers) = (contents.all().into_iter(), Markers::of(contents));
-    all.filter_map(|it| Some((it, *markers.covering(&it).or_else(|| thinner(&it))?))).collect()
+    let replaced = |object| {
+        let by = *markers.covering(&object).or_else(|| thinner(&object))?;
+        Some(Replaced { object, by })
+    };
+    all.filter_map(replaced).collect()
+}
+
+/// Whether a store that is `listed` so looks empty, or has an object without the replacement that
+/// is `expected`.
+pub(super) fn has_lost_writes(expected: &[Replaced], listed: &Contents) -> bool {
+    let (all, found) = (listed.all(), replaced(listed));
+    let is_bare = |object: &Object| {
+        all.binary_search(object).is_ok()
+            && found.binary_search_by_key(object, |it| it.object).is_err()
+    };
+    // Expiry never takes the last segment.
+    let has_whole = listed.objects().iter().any(|it| it.statement().is_none());
+    !has_whole || expected.iter().any(|it| is_bare(&it.object))
+}
+
+/// What may be deleted, by the listings `before` and `after` the one of the `pins`.
+///
+/// A store may look empty for a while, as a bare mount point does. It then takes writes that it
+/// loses, and shows no pin. So each listing must show both an object and its replacement.
+///
+/// Whatever a statement says, nothing goes that is `wanted`. Another archiver may have got further,
+/// or an earlier log may have left a marker at this address.
+pub(super) fn deletions(
+    wanted: &Wanted,
+    before: &Contents,
+    pins: &[Range<Offset>],
+    after: &Contents,
+) -> Vec<Replaced> {
+    let (mut found, still) = (replaced(before), after.all());
+    let is_listed = |object| still.binary_search(&object).is_ok();
+    found.retain(|it| is_listed(it.object) && is_listed(it.by));
+    found.retain(|it| it.object.to <= wanted.floor && !is_pinned(&it.object.range(), pins));
+    found.retain(|it| !it.by.is_gone() || wanted.needed_in(it.object.range()).next().is_none());
+    for Replaced { object, by } in &found {
+        if by.is_gone() {
+            assert_may_expire(&object.range(), &[], wanted, pins);
+        }
+        assert!(by != object && by.statement().is_some(), "{by:?} says nothing of {object:?}");
+        assert!(by.from <= object.from && object.to <= by.to, "{by:?} does not span {object:?}");
+    }
+    found
+}
+
+/// The deletions to try now, by segment. Those that have failed before come last, and only
+/// `repeats_max` of them, which take turns: a bucket may refuse thousands for months.
+pub(super) fn in_turn(
+    deletions: &[Replaced],
+    failures: impl Fn(&Object) -> u32,
+    repeats_max: usize,
+) -> Vec<&[Replaced]> {
+    let failures = |segment: &&[Replaced]| segment.iter().map(|it| failures(&it.object)).min();
+    let mut segments: Vec<_> = deletions.chunk_by(|a, b| a.object.base == b.object.base).collect();
+    segments.sort_by_cached_key(failures);
+    segments.truncate(segments.partition_point(|it| failures(it) == Some(0)) + repeats_max);
+    segments
 }

@@ -11,6 +11,7 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
+use crate::contents::Contents;
 use crate::object::Form;
 use crate::origin::Origin;
 use crate::store::Store;
@@ -262,6 +263,107 @@ async fn tier_7_what_has_expired_for_a_later_point_is_a_hole_to_the_restored_log
     old.expire(Wanted { now: Duration::MAX, ..wanted(4, &[(0, 11_000)]) }).await.unwrap();
     assert_eq!(new.open().await.holes(), [at(10_000)..at(30_000)]);
     assert!(matches!(origin.take_over(new.url()).await, Err(ArchiveError::Hole { .. })));
+}
+
+fn contents(objects: &[Object]) -> Contents {
+    let mut contents = Contents::default();
+    contents.update(Offset::ZERO, objects.to_vec());
+    contents
+}
+
+fn sealed(number: u64) -> Object {
+    Object::of(at(number * SEGMENT)..at((number + 1) * SEGMENT), Form::Sealed)
+}
+
+/// Says that all before this segment is gone.
+fn gone_before(number: u64) -> Object {
+    let statement = Statement { point: at(number * SEGMENT), takes_entries: false };
+    Object::of(at(0)..statement.point, Form::Gone(statement))
+}
+
+#[tokio::test]
+async fn tier_5_an_object_stays_if_the_store_has_lost_its_replacement() {
+    let sample = Sample::of(1, 0, "sss").await;
+    let archive = sample.open().await;
+    // This marker went to a bare mount point, which the share now hides.
+    archive.contents().insert(gone_before(2));
+    let outcome = Expiry::default().round(&archive, wanted(2, &[])).await;
+    assert_eq!(sample.objects().await, "seg0-1 seg1-2 seg2-3");
+    assert!(outcome.unwrap_err().is_retryable());
+    sample.expire(wanted(2, &[])).await.unwrap();
+    assert_eq!(sample.objects().await, "gone0-2 seg2-3");
+}
+
+#[test]
+fn tier_7_pins_count_as_known_only_between_two_listings_of_the_real_store() {
+    let real = contents(&[sealed(0), sealed(1), sealed(2), gone_before(2)]);
+    let bare = contents(&[gone_before(2)]);
+    let deleted = |before, pins: &[_], after| -> Vec<_> {
+        plan::deletions(&wanted(2, &[]), before, pins, after).iter().map(|it| it.object).collect()
+    };
+    assert_eq!(deleted(&real, &[], &real), [sealed(0), sealed(1)]);
+    assert_eq!(deleted(&real, &[sealed(1).range()], &real), [sealed(0)]);
+    assert_eq!([deleted(&bare, &[], &real), deleted(&real, &[], &bare)], [[]; 2]);
+}
+
+#[test]
+fn tier_3_no_marker_costs_an_object_that_is_needed_or_lies_behind_the_floor() {
+    let listed = contents(&[sealed(0), sealed(1), sealed(2), sealed(3), gone_before(9)]);
+    let found = plan::deletions(&wanted(2, &[(500, 600)]), &listed, &[], &listed);
+    assert_eq!(found.iter().map(|it| it.object).collect::<Vec<_>>(), [sealed(1)]);
+}
+
+#[test]
+fn deletions_that_have_failed_come_last_and_take_turns() {
+    let all: Vec<_> = (0..6).map(sealed).chain([gone_before(5)]).collect();
+    let replaced = plan::replaced(&contents(&all));
+    let failures = |it: &Object| [3, 1, 0, 2, 0][Length::new(it.base.get() / SEGMENT).as_usize()];
+    let order: Vec<_> = plan::in_turn(&replaced, failures, 2).concat();
+    assert_eq!(order.iter().map(|it| it.object).collect::<Vec<_>>(), [2, 4, 1, 3].map(sealed));
+}
+
+#[test]
+fn tier_3_a_statement_that_takes_needed_pinned_or_new_bytes_fails_an_assertion() {
+    let (wanted, pins) = (wanted(3, &[(11_000, 12_000)]), [sealed(2).range()]);
+    let passes = |number, kept: &[Range<Offset>]| {
+        let check = || plan::assert_may_expire(&sealed(number).range(), kept, &wanted, &pins);
+        std::panic::catch_unwind(check).is_ok()
+    };
+    assert_eq!([0, 1, 2, 3].map(|it| passes(it, &[])), [true, false, false, false]);
+    assert!(passes(1, &wanted.needed));
+}
+
+proptest! {
+    /// Objects may overlap, lie in each other, and state anything.
+    #[test]
+    fn no_listing_fails_an_assertion(
+        objects in vec((0..4u8, 0..12u64, 0..3u64, 1..5u64, 0..12u64), 0..12),
+        needed in vec((0..120_000u64, 0..9000u64), 0..6),
+        floor in 0..14u64,
+    ) {
+        let object = |(form, base, skipped, length, point): (u8, u64, u64, u64, u64)| {
+            let statement = Statement { point: at(point * SEGMENT), takes_entries: point % 2 == 0 };
+            let range = at(base * SEGMENT)..at((base + skipped + length) * SEGMENT);
+            match form {
+                0 => Object { from: at((base + skipped) * SEGMENT), ..Object::of(range, Form::Part) },
+                1 => Object::of(range, Form::Sealed),
+                2 => Object::of(range, Form::Thin { statement, table_crc: 0, size: length }),
+                _ => Object::of(range, Form::Gone(statement)),
+            }
+        };
+        let listed = contents(&objects.into_iter().map(object).collect::<Vec<_>>());
+        let needed: Vec<_> = needed.iter().map(|(from, length)| (*from, from + length)).collect();
+        let (wanted, pins) = (wanted(floor, &needed).in_order(), [sealed(4).range()]);
+        for candidate in plan::candidates(&listed, &wanted, &pins) {
+            let range = match candidate {
+                Candidate::Dead(object) => object.range(),
+                Candidate::Hole(hole) => hole,
+                Candidate::Sparse(..) => continue,
+            };
+            plan::assert_may_expire(&range, &[], &wanted, &pins);
+        }
+        plan::deletions(&wanted, &listed, &pins, &listed);
+    }
 }
 
 proptest! {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use loglog_archive::{Archive, ArchiveError};
 use loglog_core::log::control::Control;
-use loglog_core::log::names::{Claim, Named};
+use loglog_core::log::names::{Claim, Named, Statement};
 use loglog_proto::entry::{EntryRef, Kind, encode_into};
 use loglog_proto::limits::WRITER_MEMORY;
 use loglog_proto::marks::WITHOUT_MARK_MAX;
@@ -23,7 +23,7 @@ pub struct Hold {
     pub offset: Offset,
     pub cursor: Offset,
     /// The last entry that names it.
-    stated_at: Offset,
+    pub(crate) stated_at: Offset,
 }
 
 /// Each control entry among the whole and checked entries at `at`, with its offset.
@@ -89,6 +89,12 @@ pub async fn holds(archive: &Archive, end: Offset) -> Result<Holds, ArchiveError
             break;
         }
     }
+    Ok(holds_after(statements, has_services))
+}
+
+/// The holds that these `statements` leave, each of which comes with its offset.
+fn holds_after(statements: BTreeMap<Offset, Statement>, has_services: bool) -> Holds {
+    let has_all = statements.values().any(|it| it.is_full);
     let mut holds = Vec::<Hold>::new();
     for (stated_at, statement) in statements {
         holds.retain(|_| !statement.is_full);
@@ -100,7 +106,7 @@ pub async fn holds(archive: &Archive, end: Offset) -> Result<Holds, ArchiveError
         }
     }
     holds.sort_by_key(|it| it.offset);
-    Ok(Holds { are_lost: has_services && !has_all && holds.is_empty(), all: holds })
+    Holds { are_lost: has_services && !has_all && holds.is_empty(), all: holds }
 }
 
 /// The control entries that begin in `range`, which lies in the segment that begins at its start.
@@ -171,26 +177,39 @@ impl Marks {
         let (mut older, mut newer) = (0, segments.len());
         while older < newer {
             let middle = older.midpoint(newer);
-            match self.first(archive, &segments[middle..newer]).await?.is_some_and(|it| it < time) {
-                true => older = middle + 1,
-                false => newer = middle,
+            let is_older = match self.first(archive, &segments[middle..newer]).await {
+                // Objects turn cold by their age. The answer comes from marks that were read.
+                Err(ArchiveError::Cold { .. }) => true,
+                first => first?.is_some_and(|it| it < time),
+            };
+            if is_older {
+                older = middle + 1;
+            } else {
+                newer = middle;
             }
         }
         let Some(last) = older.checked_sub(1) else { return Ok(None) };
-        let all = controls_in(archive, segments[last].clone()).await?;
-        let older = all.iter().filter_map(time_of).take_while(|(_, told)| *told < time);
-        Ok(older.last().map(|(offset, _)| offset))
+        Ok(last_mark_before(&controls_in(archive, segments[last].clone()).await?, time))
     }
 }
 
-/// Where the last trim in `range` has let the nodes' log begin.
+fn last_mark_before(controls: &[(Offset, Control)], time: Duration) -> Option<Offset> {
+    let older = controls.iter().filter_map(time_of).take_while(|(_, told)| *told < time);
+    older.last().map(|(offset, _)| offset)
+}
+
+/// Where the last trim in `range` has let the nodes' log begin. The search ends at a cold object.
 pub async fn last_trim(
     archive: &Archive,
     range: Range<Offset>,
 ) -> Result<Option<Offset>, ArchiveError> {
     let segments = archive.segments().into_iter().rev();
     for segment in segments.filter(|it| it.end > range.start && it.start < range.end) {
-        let found = controls_in(archive, segment.start..segment.end.min(range.end)).await?;
+        let found = match controls_in(archive, segment.start..segment.end.min(range.end)).await {
+            // An earlier start only keeps too much, until the next trim.
+            Err(ArchiveError::Cold { .. }) => break,
+            found => found?,
+        };
         if let Some((_, Control::Trim(start))) =
             found.into_iter().rfind(|(_, it)| matches!(it, Control::Trim(_)))
         {
@@ -224,5 +243,50 @@ impl Hold {
         encode_into(&mut new, entry.offset, &entry.prefix, &payload, crc32c(&payload));
         new.extend_from_slice(&rest[entry.len().as_usize()..]);
         Some(new.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each statement says whether it is full, and gives holds an offset or releases them.
+    fn holds_of(statements: &[(bool, &[(&str, Option<u64>)])]) -> Holds {
+        let held = |at| {
+            let hold = Offset::new(at);
+            Named::Held { cursor: hold, hold, live_bytes: 0, claim: Claim::NONE }
+        };
+        let statements = (0..).zip(statements).map(|(at, (is_full, names))| {
+            let names = names.iter().map(|(name, at)| ((*name).to_owned(), at.map(held))).collect();
+            (Offset::new(at), Statement { is_full: *is_full, names })
+        });
+        holds_after(statements.collect(), true)
+    }
+
+    #[test]
+    fn holds_follow_from_the_last_full_statement_and_the_changes_behind_it() {
+        let holds = holds_of(&[
+            (false, &[("old", Some(1))]),
+            (true, &[("moved", Some(2)), ("released", Some(3)), ("kept", Some(5))]),
+            (false, &[("moved", Some(9)), ("released", None)]),
+        ]);
+        let found: Vec<_> = holds.all.iter().map(|it| (&*it.name, it.offset.get())).collect();
+        assert_eq!(found, [("kept", 5), ("moved", 9)]);
+    }
+
+    #[test]
+    fn holds_are_lost_if_services_write_and_no_statement_tells_of_them() {
+        assert!(holds_of(&[]).are_lost);
+        assert!(!holds_of(&[(true, &[])]).are_lost);
+    }
+
+    #[test]
+    fn the_point_is_the_last_mark_before_the_time_whatever_readings_say() {
+        let seconds = Duration::from_secs;
+        let all =
+            [Control::Time(seconds(10)), Control::Time(seconds(70)), Control::Reading(seconds(5))];
+        let all: Vec<_> = (0..).map(Offset::new).zip(all).collect();
+        let found = [10, 70, 71].map(|it| last_mark_before(&all, seconds(it)).map(Offset::get));
+        assert_eq!(found, [None, Some(0), Some(1)]);
     }
 }

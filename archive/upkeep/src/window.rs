@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use loglog_archive::{Archive, ArchiveError, Expiry, Wanted};
 use loglog_client::checkpoint::{KAFKA, STREAMS};
-use loglog_client::{Client, Offset};
+use loglog_client::{Client, Code, Error, Offset};
 use loglog_proto::versions::GAPS_IN_ARCHIVES;
 
 use crate::controls::{self, Holds, Marks};
@@ -19,6 +19,10 @@ const PAUSES: Range<Duration> = Duration::from_secs(1)..Duration::from_secs(3600
 
 /// A round may take so long in any window.
 const ROUND_MAX_MIN: Duration = Duration::from_secs(300);
+
+const COLD: &str = "expiry must read the log as it was `archive.keep` ago, and that is in cold \
+    storage. Let the bucket's rule move objects well after `archive.keep`, or to a class that reads \
+    at once, such as GLACIER_IR. Expiry goes on once the window has passed the cold objects";
 
 /// How far back a restore must be able to go.
 #[derive(Clone, Copy, Debug)]
@@ -50,6 +54,52 @@ impl Window {
     pub fn pause(self) -> Duration {
         (self.length / 16).clamp(PAUSES.start, PAUSES.end)
     }
+}
+
+/// What a round knows before it reads any hold.
+#[derive(Clone, Debug)]
+struct Facts {
+    /// The window's oldest point, and that of the last round that has succeeded.
+    point: Offset,
+    done: Offset,
+    /// Where the nodes' log began at that point.
+    nodes_start: Offset,
+    archive_start: Offset,
+    /// The latest point for which any archiver has let something go.
+    stated: Offset,
+    holes: Vec<Range<Offset>>,
+}
+
+impl Facts {
+    /// Whether anything may expire for this point.
+    fn is_due(&self) -> bool {
+        // Another archiver may have got further, and a hole could hide a hold.
+        let has_hole =
+            self.holes.iter().any(|it| it.end > self.nodes_start && it.start < self.point);
+        let is_new = self.point > self.done && self.point >= self.stated;
+        self.nodes_start > self.archive_start && is_new && !has_hole
+    }
+
+    /// From where on all must stay, by the holds `then`, at the point, and the names of the
+    /// `present` ones. `None` if that is not known.
+    fn floor(&self, then: &Holds, present: &[&str]) -> Option<Offset> {
+        // If a gateway's hold was released at that point, nothing says what it needed then.
+        let is_unknown =
+            |name| present.contains(&name) && then.all.iter().all(|it| it.name != name);
+        if then.are_lost || [KAFKA, STREAMS].into_iter().any(is_unknown) {
+            return None;
+        }
+        let holds = then.all.iter().map(|it| it.offset);
+        Some(holds.fold(self.nodes_start.min(self.point), Offset::min))
+    }
+}
+
+enum Verdict {
+    Expire(Wanted),
+    /// Nothing may go until the window has moved on.
+    Wait,
+    /// An operator must be told this reason.
+    Stopped(String),
 }
 
 impl Expirer {
@@ -84,40 +134,68 @@ impl Expirer {
         if Offset::new(members.start) <= archive.range().start {
             return Ok(());
         }
-        self.advance(&archive, now.saturating_sub(self.window.length)).await?;
-        let (point, start) = (self.point, self.nodes_start.min(Offset::new(members.start)));
-        // Another archiver may have got further, and a hole could hide a hold.
-        let has_hole = archive.holes().iter().any(|it| it.end > start && it.start < point);
-        let is_new = point > self.done && point >= archive.earliest_point();
-        if start <= archive.range().start || !is_new || has_hole {
-            return Ok(());
-        }
-
-        let Holds { all: then, are_lost } = controls::holds(&archive, point).await?;
-        let floor = then.iter().map(|it| it.offset).fold(start, Offset::min);
-        let (old, present) = (archive.client(), log.holds().await?.holds);
-        // If a gateway's hold was released at that point, nothing says what it needed then.
-        let is_unknown = |name: &str| {
-            present.iter().any(|it| it.name == name) && then.iter().all(|it| it.name != name)
+        let wanted = match self.wanted(log, &archive, Offset::new(members.start), now).await {
+            Ok(Verdict::Expire(wanted)) => wanted,
+            Ok(Verdict::Wait) => return Ok(()),
+            Ok(Verdict::Stopped(why)) => return Err(stopped(why)),
+            // The message names no object, since another one is cold in each round.
+            Err(ArchiveError::Cold { .. }) => return Err(stopped(COLD.to_owned())),
+            Err(error) => return Err(error),
         };
-        if are_lost || [KAFKA, STREAMS].into_iter().any(is_unknown) {
-            return Ok(());
+        let point = wanted.point;
+        self.expiry.round(&archive, wanted).await.inspect(|()| self.done = point)
+    }
+
+    /// Finds out what must stay at the time `now` since 1970, when the nodes' log begins at `start`.
+    async fn wanted(
+        &mut self,
+        log: &Client,
+        archive: &Archive,
+        start: Offset,
+        now: Duration,
+    ) -> Result<Verdict, ArchiveError> {
+        self.advance(archive, now.saturating_sub(self.window.length)).await?;
+        let facts = Facts {
+            point: self.point,
+            done: self.done,
+            nodes_start: self.nodes_start.min(start),
+            archive_start: archive.range().start,
+            stated: archive.earliest_point(),
+            holes: archive.holes(),
+        };
+        if !facts.is_due() {
+            return Ok(Verdict::Wait);
         }
-        let checkpoints = then.iter().map(|it| (&old, &it.name, it.cursor));
-        let mut needed = Vec::new();
-        for (source, name, cursor) in
-            checkpoints.chain(present.iter().map(|it| (log, &it.name, it.cursor)))
+        let (then, present) =
+            (controls::holds(archive, facts.point).await?, log.holds().await?.holds);
+        let names: Vec<_> = present.iter().map(|it| it.name.as_str()).collect();
+        let Some(floor) = facts.floor(&then, &names) else { return Ok(Verdict::Wait) };
+        assert!(floor <= start && floor <= facts.point, "the floor {floor} lies behind {facts:?}");
+        assert!(then.all.iter().all(|it| floor <= it.offset), "the floor {floor} passes a hold");
+
+        let (old, mut needed) = (archive.client(), Vec::new());
+        let archived = then.all.iter().map(|it| (true, &it.name, it.cursor));
+        for (is_archived, name, cursor) in
+            archived.chain(present.iter().map(|it| (false, &it.name, it.cursor)))
         {
-            let Some(needs) = of_checkpoint(source, name, cursor).await? else {
-                return Err(stopped(format!(
-                    "{name:?} has no whole checkpoint at offset {cursor}"
-                )));
+            let needs = match of_checkpoint(if is_archived { &old } else { log }, name, cursor)
+                .await
+            {
+                // An archive refuses a read with this code only for a cold object.
+                Err(Error::Refused(refusal)) if is_archived && refusal.code == Code::Forbidden => {
+                    return Ok(Verdict::Stopped(COLD.to_owned()));
+                }
+                needs => needs?,
+            };
+            let Some(needs) = needs else {
+                let why = format!("{name:?} has no whole checkpoint at offset {cursor}");
+                return Ok(Verdict::Stopped(why));
             };
             needed
                 .extend(needs.into_iter().flat_map(|it| it.at_most).filter(|it| it.start < floor));
         }
-        let wanted = Wanted { point, floor, needed, takes_entries: self.window.takes_entries, now };
-        self.expiry.round(&archive, wanted).await.inspect(|()| self.done = point)
+        let (point, takes_entries) = (facts.point, self.window.takes_entries);
+        Ok(Verdict::Expire(Wanted { point, floor, needed, takes_entries, now }))
     }
 
     /// Moves the oldest point up to this `time` since 1970.
@@ -129,5 +207,52 @@ impl Expirer {
             (self.point, self.nodes_start) = (point, trim.unwrap_or(self.nodes_start));
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controls::Hold;
+
+    const fn at(offset: u64) -> Offset {
+        Offset::new(offset)
+    }
+
+    fn facts() -> Facts {
+        let [point, done, nodes_start, archive_start, stated] = [900, 800, 500, 0, 800].map(at);
+        Facts { point, done, nodes_start, archive_start, stated, holes: Vec::new() }
+    }
+
+    fn holds(all: &[(&str, u64)]) -> Holds {
+        let hold = |(name, offset): &(&str, u64)| {
+            let offset = at(*offset);
+            Hold { name: (*name).to_owned(), offset, cursor: offset, stated_at: offset }
+        };
+        Holds { all: all.iter().map(hold).collect(), are_lost: false }
+    }
+
+    #[test]
+    fn tier_4_nothing_expires_for_an_old_point_or_where_a_hole_may_hide_a_hold() {
+        let with_hole = |hole| Facts { holes: vec![at(0)..at(1), hole], ..facts() };
+        assert!(facts().is_due() && with_hole(at(400)..at(500)).is_due());
+        assert!(with_hole(at(900)..at(950)).is_due() && !with_hole(at(499)..at(501)).is_due());
+        assert!(!Facts { done: at(900), ..facts() }.is_due());
+        assert!(!Facts { stated: at(901), ..facts() }.is_due());
+        assert!(!Facts { archive_start: at(500), ..facts() }.is_due());
+    }
+
+    #[test]
+    fn tier_3_the_floor_passes_neither_the_nodes_start_nor_a_hold_nor_the_point() {
+        assert_eq!(facts().floor(&holds(&[(KAFKA, 600)]), &[KAFKA]), Some(at(500)));
+        assert_eq!(facts().floor(&holds(&[("bank", 300)]), &[]), Some(at(300)));
+        assert_eq!(Facts { point: at(100), ..facts() }.floor(&holds(&[]), &[]), Some(at(100)));
+    }
+
+    #[test]
+    fn tier_4_there_is_no_floor_while_the_needs_of_a_gateway_are_unknown() {
+        assert_eq!(facts().floor(&holds(&[(KAFKA, 600)]), &[KAFKA, STREAMS]), None);
+        assert_eq!(facts().floor(&Holds { are_lost: true, ..holds(&[]) }, &[]), None);
+        assert!(facts().floor(&holds(&[]), &["bank"]).is_some());
     }
 }
