@@ -60,7 +60,7 @@ impl Client {
     }
 
     /// Drops the segments that end at or before `before`. The answer's `start` is the new start
-    /// of the log.
+    /// of the log. A trim stops at a hold and at what an archive lacks, and its `message` says so.
     ///
     /// # Errors
     /// As [`Client::manage`].

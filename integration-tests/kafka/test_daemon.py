@@ -435,12 +435,10 @@ class Failures(unittest.TestCase):
             cluster.nodes[0].start()
             until("the node", lambda: cluster.loglog("end", check=False).returncode == 0)
             if part == "archive":
-                # It might be one that runs now and then, so only the alerts' metrics show it.
                 cluster.loglog("append", "-m", "not archived")
                 until("its lag", lambda: any(archive_lags(cluster)))
                 self.assertFalse(metrics(cluster).get(running))
-            else:
-                self.assert_named(cluster, name)
+            self.assert_named(cluster, name)
             server.start()
             self.wait(cluster, "all to be well", lambda: not trouble(cluster))
 

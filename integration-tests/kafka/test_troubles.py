@@ -242,7 +242,7 @@ class Troubles(Case):
         with self.set_on_third("keep.never_before=", "keep.age_max=1 h"):
             yield
 
-    @trouble("settings_differ")
+    @trouble("settings_differ", also={"archiver_missing"})
     def test_a_node_has_no_archive(self):
         self.form("archive.url={data}-archive")
         with self.set_on_third("archive.url="):
@@ -390,6 +390,27 @@ class Troubles(Case):
         self.bucket.is_down = False
         yield
         self.wait_until_archived()
+
+    @trouble("archive_stops_trims", also={"archive_behind"})
+    def test_the_archives_store_is_down_while_the_log_passes_its_limit(self):
+        limits = ["keep.bytes_max=128 KiB", "keep.hold_max=0 s"]
+        self.form(SMALL_SEGMENTS, *limits, prepare=self.with_bucket)
+        self.bucket.is_down = True
+        self.grow()
+        yield
+        self.assertIn(f"`loglog archive forget {URL}`", checked(self.cluster)[0])
+        self.assertEqual(self.entries(), self.appended)
+        self.bucket.is_down = False
+        self.wait_until_archived()
+        self.appended = []
+        until("a trim", lambda: self.first_kept() > 0)
+
+    @trouble("archiver_missing")
+    def test_an_archive_is_no_longer_filled(self):
+        self.form()
+        self.cluster.loglog("names", "set", f"archive/{URL}", "0")
+        yield
+        self.cluster.loglog("names", "release", f"archive/{URL}")
 
     @trouble("standby_archive_fails")
     def test_a_follower_has_wrong_credentials(self):

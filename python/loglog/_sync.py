@@ -97,7 +97,10 @@ class Log(LogBase):
         return self._log.offset_at(time.timestamp()).wait()
 
     def trim(self, before: int) -> int:
-        """Removes the whole segments before an offset, and returns the log's new start."""
+        """Removes the whole segments before an offset, and returns the log's new start.
+
+        It stops at a hold, and at what an archive lacks.
+        """
         return self._log.trim(before).wait()
 
     def replicated(

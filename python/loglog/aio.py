@@ -108,7 +108,10 @@ class Log(LogBase):
         return await wait(self._log.offset_at(time.timestamp()))
 
     async def trim(self, before: int) -> int:
-        """Removes the whole segments before an offset, and returns the log's new start."""
+        """Removes the whole segments before an offset, and returns the log's new start.
+
+        It stops at a hold, and at what an archive lacks.
+        """
         return await wait(self._log.trim(before))
 
     def replicated(

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder};
 use std::net::{IpAddr, Ipv6Addr};
+use std::ops::RangeInclusive;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use loglog_actors::settings::units::parse_age;
+use loglog_actors::settings::units::{format_bytes, format_duration, parse_age, parse_bytes};
 use loglog_archive::Archive;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::identity::{draw_identity, normal_url, sibling_url};
@@ -36,6 +37,12 @@ const UNLIMITED: &str = "Topics have no limit unless they set one, so they can f
 const KEPT: &str = "The hosts' loglogd.toml and access.toml come from the old folder. Repeat in them \
     what you have since changed on the old hosts alone, such as revoked permissions. Check any \
     address in [kafka].\n\n";
+
+/// What a node accepts as `keep.bytes_max`.
+const KEEP_BYTES: RangeInclusive<u64> = 64 << 10..=1024 << 40;
+/// The same for `keep.age_max`.
+const KEEP_AGES: RangeInclusive<Duration> =
+    Duration::from_secs(1)..=Duration::from_hours(36_500 * 24);
 
 #[derive(clap::Args)]
 #[command(after_help = "\
@@ -71,6 +78,12 @@ pub struct Args {
     #[arg(long, value_name = "AGE", value_parser = parse_retention, requires = "archive")]
     tier: Option<u128>,
 
+    /// How much of the log the nodes keep: a size such as 100GiB, or an age such as 7d. Your
+    /// programs' older entries stay readable in the archive, which deletes what else no restore
+    /// within 7 days needs
+    #[arg(long, value_name = "SIZE|AGE", value_parser = parse_keep, requires = "archive")]
+    keep: Option<Keep>,
+
     /// A file with lines such as AWS_ACCESS_KEY_ID=…, for the daemons' environment
     #[arg(long, value_name = "FILE")]
     environment: Option<PathBuf>,
@@ -89,7 +102,7 @@ pub struct Args {
     /// its clients need no change. Name the folder that `loglog setup` has made for it. Without
     /// --archive, the new archive lies beside the old one
     #[arg(long, value_name = "DIR", requires = "old_log")]
-    #[arg(conflicts_with_all = ["retention", "tier", "second"])]
+    #[arg(conflicts_with_all = ["retention", "tier", "keep", "second"])]
     like: Option<PathBuf>,
 
     /// Run beside another cluster on the same hosts, as loglogd-second, with all ports 10 higher
@@ -102,6 +115,21 @@ fn parse_retention(text: &str) -> Result<u128, String> {
     let millis = parse_age(text)?.as_millis();
     let is_allowed = millis > 0 && i64::try_from(millis).is_ok();
     is_allowed.then_some(millis).ok_or_else(|| "write an age such as 7d".to_owned())
+}
+
+/// A limit in `[keep]`.
+#[derive(Clone, Copy)]
+enum Keep {
+    Bytes(u64),
+    Age(Duration),
+}
+
+fn parse_keep(text: &str) -> Result<Keep, String> {
+    match (parse_bytes(text), parse_age(text)) {
+        (Ok(bytes), _) if KEEP_BYTES.contains(&bytes) => Ok(Keep::Bytes(bytes)),
+        (_, Ok(age)) if KEEP_AGES.contains(&age) => Ok(Keep::Age(age)),
+        _ => Err("write a size from 64KiB to 1024TiB, or an age such as 7d".to_owned()),
+    }
 }
 
 struct Ports {
@@ -190,7 +218,7 @@ pub async fn run(mut args: Args) -> Outcome {
         }
     }
     let mut output = Output::new();
-    let has_tier = args.tier.is_some() || earlier.is_some_and(|it| it.serves_from_archive());
+    let has_tier = args.serves_from_archive() || earlier.is_some_and(|it| it.serves_from_archive());
     after_change(
         output.line(args.next_steps(cluster, &hosts, has_tier)).and_then(|()| output.flush()),
     )
@@ -234,9 +262,10 @@ impl Args {
                  the hosts, with only letters, digits, dots, dashes and underscores in its names",
             );
         }
-        if self.tier.is_some() && hosts.len() > 1 && normal_url(url)?.starts_with('/') {
+        if self.has_only_copies_in_archive() && hosts.len() > 1 && normal_url(url)?.starts_with('/')
+        {
             return usage(
-                "give --tier an object store: a new host's folder would lack old records",
+                "give --tier and --keep an object store: a new host's folder would lack old data",
             );
         }
         if Some(normal_url(url)?) == self.restore.as_deref().map(normal_url).transpose()? {
@@ -297,6 +326,15 @@ impl Args {
         usage(format!("a new cluster cannot continue {old}: give --archive an empty place"))
     }
 
+    const fn has_only_copies_in_archive(&self) -> bool {
+        self.tier.is_some() || self.keep.is_some()
+    }
+
+    /// Otherwise the gateways would copy all live data that `[keep]` reaches.
+    const fn serves_from_archive(&self) -> bool {
+        self.has_only_copies_in_archive() && (self.kafka || self.streams)
+    }
+
     /// The folders of both clusters are copied to the same place on a host.
     fn folder_of(&self, host: &str) -> String {
         if self.second { format!("{host}-second") } else { host.to_owned() }
@@ -353,15 +391,23 @@ impl Args {
         }
         if let Some(millis) = self.tier.filter(|_| self.streams) {
             let age = Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX).max(1000));
-            text += &format!("local_age = \"{}\"\n", loglog::units::format_duration(age));
+            text += &format!("local_age = \"{}\"\n", format_duration(age));
         }
         if let Some(url) = &self.archive {
             // A string of JSON is one of TOML, too.
             text += &format!("\n[archive]\nurl = {}\n", serde_json::json!(url));
         }
-        if self.tier.is_some() {
-            text += "serve = true\nkeep = \"7 d\"\n";
+        if self.serves_from_archive() {
+            text += "serve = true\n";
         }
+        if self.has_only_copies_in_archive() {
+            text += "keep = \"7 d\"\n";
+        }
+        text += &match self.keep {
+            Some(Keep::Bytes(max)) => format!("\n[keep]\nbytes_max = \"{}\"\n", format_bytes(max)),
+            Some(Keep::Age(max)) => format!("\n[keep]\nage_max = \"{}\"\n", format_duration(max)),
+            None => String::new(),
+        };
         text
     }
 
@@ -387,6 +433,10 @@ impl Args {
             _ if self.like.is_some() => KEPT,
             _ => "",
         };
+        let older = self.archive.as_ref().filter(|_| self.keep.is_some()).map(|url| {
+            format!("Programs that read older entries than the nodes keep add {url} to their endpoints.\n\n")
+        });
+        let older = older.unwrap_or_default();
         let archive = match self.archive.as_ref().filter(|_| self.has_old_log()) {
             Some(url) => format!(
                 "The new archive is {url}. Keep the old one until `loglog archive check {url}` \
@@ -396,7 +446,7 @@ impl Args {
         };
         format!(
             "{dir} has the files of cluster {cluster}. Keep it, and keep it secret: it has the keys.\n\n\
-             {unlimited}{archive}Install the package on each host, and run:\n\n{}\n\
+             {unlimited}{older}{archive}Install the package on each host, and run:\n\n{}\n\
              Then check the cluster from here:\n\n  \
              export LOGLOG_ENDPOINTS={} LOGLOG_TLS={dir}/certs/admin\n  loglog status",
             hosts.iter().map(install).collect::<String>(),

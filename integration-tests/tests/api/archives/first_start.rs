@@ -85,3 +85,21 @@ fn a_node_of_setup_begins_a_log_once_in_a_directory_that_is_marked_as_new() {
     assert!(!fs::exists(&mark).unwrap());
     options.start().stop();
 }
+
+#[test]
+fn setup_limits_the_nodes_only_beside_an_archive_that_keeps_the_entries() {
+    let dir = Scratch::new();
+    for (limit, key) in [("50GiB", "bytes_max = \"50 GiB\""), ("2d", "age_max = \"2 d\"")] {
+        let to = dir.path(limit);
+        assert!(run!(2, "setup one --dir {to} --keep {limit}").contains("--archive"));
+        run!(2, "setup one two three --dir {to} --keep {limit} --archive /mnt/log");
+        let said = run!(0, "setup one --dir {to} --keep {limit} --archive s3://b/log");
+        assert!(said.contains("add s3://b/log to their endpoints"), "{said}");
+        let written = std::fs::read_to_string(format!("{to}/one/loglogd.toml")).unwrap();
+        assert!(written.contains(&format!("[keep]\n{key}\n")), "{written}");
+        assert!(!written.contains("expire_entries"), "{written}");
+    }
+    for wrong in ["50", "1KiB", "0d"] {
+        run!(2, "setup one --dir {} --keep {wrong} --archive s3://b/log", dir.path("wrong"));
+    }
+}
