@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
+use loglog_client::ClockJump;
 use loglog_proto::{Length, Offset, since, walk};
 use tokio::runtime::Handle;
 
@@ -31,6 +32,20 @@ impl Archive {
             failure.into_inner().map_or(Ok(found), Err)
         });
         searching.await.expect("a search does not panic")
+    }
+
+    /// Where a restore ends that leaves out what was appended from `time` on, or why a clock that
+    /// ran ahead leaves a choice.
+    ///
+    /// # Errors
+    /// As [`Archive::offset_at`].
+    #[doc(hidden)]
+    pub async fn end_at(
+        &self,
+        time: SystemTime,
+    ) -> Result<Result<Offset, ClockJump>, ArchiveError> {
+        let found = self.offset_at(time).await?;
+        Ok(self.client().clock_jump(time, found).await?.map_or(Ok(found), Err))
     }
 
     /// As [`Archive::read`] from where an entry begins, and checks the whole entries.

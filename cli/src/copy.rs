@@ -19,7 +19,7 @@ use loglog_client::{Client, Copier, CopyError, CopyEvent, CopyOptions, Error, Pa
 use loglog_proto::ClusterId;
 
 use crate::progress::progress;
-use crate::read::From;
+use crate::read::{From, require_exact_end};
 
 /// The longest pause between two attempts to open an archive.
 const OPEN_PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -149,6 +149,8 @@ async fn copy(address: &str, args: &Args, opened: &Opened, bar: &ProgressBar) ->
     };
     let (target_id, target) = notices.retry(Duration::MAX, open_target).await?;
     let stop_copy = |error| stop_copy(error, address, args, target_id);
+    let advice = "Copy without an end in --filter-time, or from a restore that has an --end";
+    require_exact_end(&source, options.until, advice).await?;
     let copier = Copier::new(source, target, &args.name, options).await.map_err(stop_copy)?;
     let id = copier.source_id();
     if let Some(other) = opened.borrow_mut().insert(id, address.to_owned()) {

@@ -26,6 +26,8 @@ mod boundary;
 mod files;
 mod range;
 
+const READ_TO_OFFSET: &str = "Read up to an offset with --to";
+
 #[derive(clap::Args)]
 #[command(after_help = moment::HELP)]
 pub(crate) struct Args {
@@ -320,7 +322,10 @@ pub(crate) async fn entries(
         match entry {
             // The first one is always printed, so that whoever reads on from there gets past it.
             Ok(entry) if first.is_some_and(|first| (entry.end - first).get() > wanted.max) => break,
-            Ok(entry) if wanted.is_late(output.time_of(&entry)) => break,
+            Ok(entry) if wanted.is_late(output.time_of(&entry)) => {
+                save(&mut output, &mut checkpoint).await?;
+                return require_exact_end(client, wanted.until, READ_TO_OFFSET).await;
+            }
             Ok(entry) => {
                 first.get_or_insert(from);
                 left -= u64::from(wanted.form.shows(&entry));
@@ -333,6 +338,20 @@ pub(crate) async fn entries(
         }
     }
     save(&mut output, &mut checkpoint).await
+}
+
+/// Fails with this `advice` if a clock that ran ahead has made a read end before the time `until`.
+pub(crate) async fn require_exact_end(
+    client: &Client,
+    until: Option<SystemTime>,
+    advice: &str,
+) -> Outcome {
+    let Some(until) = until else { return Ok(()) };
+    let jump = async { client.clock_jump(until, client.offset_at(until).await?).await };
+    match jump.await.map_err(|error| stop(&error))? {
+        Some(jump) => Err(Stop::failed(format!("{jump}. {advice}"))),
+        None => Ok(()),
+    }
 }
 
 /// The outcome for `error`. If no entry begins at the given offset, it names the nearest ones.

@@ -88,6 +88,7 @@ pub mod checkpoint;
 mod client;
 #[cfg(test)]
 mod client_test;
+mod clock_jump;
 #[cfg(test)]
 mod cluster_test;
 mod connection;
@@ -131,6 +132,8 @@ pub use archive::ArchiveSource;
 pub use block_on::block_on;
 pub use builder::ClientBuilder;
 pub use client::{Client, Ends};
+#[doc(hidden)]
+pub use clock_jump::{ClockJump, JumpSearch};
 pub use copier::{Copier, CopyError, CopyEvent, CopyOptions};
 pub use damage::{Damage, Offer};
 pub use endpoints::{Endpoint, Endpoints};

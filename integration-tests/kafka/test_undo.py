@@ -9,7 +9,7 @@ import threading
 from collections import Counter
 from contextlib import closing, contextmanager, suppress
 
-from case import SECONDS, Case, send
+from case import SECONDS, Case, run, send
 from cluster import Daemons, ask_http, until
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from test_space import ask
@@ -274,6 +274,21 @@ class Cuts(Undo):
             stable_end = consumer.get_watermark_offsets(TopicPartition("bank", 0), SECONDS)[1]
         self.assertEqual(self.cut()[1], [stable_end])
         self.assertLessEqual(self.cut("--at", "1 s ago")[0]["offset"], self.cut()[0]["offset"])
+
+    def test_a_cut_at_a_time_is_refused_after_the_clock_has_run_ahead(self):
+        self.start(Daemons())
+        self.user.create("bank")
+        library = run("faketime", "-f", "+0", "printenv", "LD_PRELOAD").stdout.strip()
+        ahead = ["env", f"LD_PRELOAD={library}", "FAKETIME=+40d", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+        for command in [*ahead, *self.node.command], self.node.command:
+            self.node.stop(signal.SIGTERM)
+            self.node.command = command
+            self.start_node()
+            self.gateway.ready()
+            self.user.write("bank", ["1"])
+        refusal = " ".join(self.refusal("topics", "cut", "--at", "0 s ago").split())
+        self.assertIn("clock has run ahead", refusal)
+        self.assertEqual(self.cut("--at", int(self.cluster.loglog("end").stdout))[1], [2])
 
     def test_a_cut_behind_compacted_transactions_is_exact(self):
         self.start(Daemons())

@@ -1,7 +1,7 @@
 //! `loglog read PATH`: prints the entries of a data directory or segment file. It needs no node,
 //! and goes on behind damage.
 
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -9,14 +9,14 @@ use bytes::Bytes;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
 use loglog_cli_common::tell;
-use loglog_client::Entry;
+use loglog_client::{Entry, JumpSearch};
 use loglog_proto::Offset;
 use loglog_proto::entry::Kind;
 use loglog_proto::marks;
 use loglog_proto::service::is_marked;
 use loglog_storage::{InspectedEntry, Item, inspect};
 
-use crate::read::{From, Wanted};
+use crate::read::{From, READ_TO_OFFSET, Wanted};
 
 /// Prints the data entries at `path`.
 pub(super) fn run(path: &Path, from: From, wanted: Wanted, has_service_entries: bool) -> Outcome {
@@ -38,6 +38,8 @@ pub(super) fn run(path: &Path, from: From, wanted: Wanted, has_service_entries: 
         first: None,
         time: None,
         is_over: false,
+        search: wanted.until.map(|until| JumpSearch::new(until, Offset::ZERO)),
+        late: None,
         is_directory: path.is_dir(),
         is_skipped: false,
         is_segment: false,
@@ -52,6 +54,11 @@ pub(super) fn run(path: &Path, from: From, wanted: Wanted, has_service_entries: 
     .map_err(|failure| Stop::failed(failure.to_string()))?;
     outcome?;
     found.output.flush()?;
+    if let (Some(search), Some(late)) = (&found.search, &found.late)
+        && let Some(jump) = search.finish(late.end, (!found.is_over).then_some(late.end))
+    {
+        return Err(Stop::failed(format!("{jump}. {READ_TO_OFFSET}")));
+    }
     found.sum(path)
 }
 
@@ -71,6 +78,9 @@ struct Found {
     first: Option<Offset>,
     /// Whether all that is wanted was printed.
     is_over: bool,
+    search: Option<JumpSearch>,
+    /// The entries from the first one on that came too late. Only the search sees them.
+    late: Option<Range<Offset>>,
     is_directory: bool,
     /// Whether what follows lies in a file that is no part of the log.
     is_skipped: bool,
@@ -81,11 +91,21 @@ struct Found {
 
 impl Found {
     fn take(&mut self, item: &Item<'_>) -> Outcome {
+        if let (Item::Entry(entry), Some(search)) = (item, &mut self.search)
+            && entry.crc_ok
+            && !self.is_skipped
+        {
+            search.note(entry.offset, entry.kind, entry.payload);
+            if let Some(late) = &mut self.late {
+                late.end = entry.end();
+                self.is_over = late.end > late.start + JumpSearch::BYTES_MAX;
+            }
+        }
         match item {
             Item::Segment { path, .. } if self.is_directory && !is_named_as_segment(path) => {
                 self.is_skipped = true;
             }
-            Item::Entry(_) | Item::Damage { .. } if self.is_skipped => {}
+            Item::Entry(_) | Item::Damage { .. } if self.is_skipped || self.late.is_some() => {}
             Item::Entry(entry) if entry.offset < self.from => self.pass(entry),
             Item::Entry(entry) if !entry.crc_ok => self.damaged(entry.offset),
             Item::Entry(entry)
@@ -122,9 +142,12 @@ impl Found {
         };
         let first = *self.first.get_or_insert(entry.offset);
         let is_too_much = entry.offset > first && (entry.end - first).get() > self.wanted.max;
-        let is_behind = entry.offset >= self.wanted.to || self.wanted.is_late(entry.time);
-        self.is_over = is_too_much || is_behind || self.wanted.number == 0;
+        self.is_over = is_too_much || entry.offset >= self.wanted.to || self.wanted.number == 0;
         if self.is_over {
+            return Ok(());
+        }
+        if self.wanted.is_late(entry.time) {
+            self.late = Some(entry.offset..entry.end);
             return Ok(());
         }
         self.wanted.number -= u64::from(self.wanted.form.shows(&entry));

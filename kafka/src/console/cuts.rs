@@ -38,8 +38,12 @@ pub(super) async fn find(asked: &Asked<'_>, moment: Option<Moment>) -> Result<(u
         None => end,
         Some(Moment::Offset(offset)) => offset,
         Some(Moment::Time(unix_ms)) => {
-            let found = log.offset_at_on_nodes(UNIX_EPOCH + Duration::from_millis(unix_ms)).await;
-            let found = found.map_err(Refused::unavailable)?;
+            let time = UNIX_EPOCH + Duration::from_millis(unix_ms);
+            let found = log.offset_at_on_nodes(time).await.map_err(Refused::unavailable)?;
+            let jump = log.without_archive().clock_jump(time, found).await;
+            if let Some(jump) = jump.map_err(Refused::unavailable)? {
+                return Err(Refused::bad(format!("{jump}. Name an offset in place of the time")));
+            }
             let start = log.without_archive().ends().await.map_err(Refused::unavailable)?.start;
             let state = &asked.gateway.replica().state;
             // The state's own clock is less exact, but it knows the times of trimmed entries.

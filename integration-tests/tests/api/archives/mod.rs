@@ -1,8 +1,10 @@
 //! Retention, archives and copies, with real processes.
 
 mod archive;
+mod clock_jumps;
 mod copy;
 mod credentials;
+mod expiry;
 mod first_start;
 mod new_cluster;
 mod readers;
