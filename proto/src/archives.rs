@@ -1,7 +1,8 @@
 //! The positions of archives: cursors that no trim passes (S44).
 //!
 //! A position is the cursor `archive/URL`, or `archive/PATH@NODE` for a folder that a daemon fills.
-//! Its archive lacks the log from there on. Source: docs/reference/protocol.md#positions-of-archives.
+//! Its archive lacks the log from there on.
+//! Source: docs/reference/protocol.md#positions-of-archives.
 
 use std::collections::BTreeMap;
 use std::fmt;

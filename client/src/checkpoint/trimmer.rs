@@ -75,8 +75,8 @@ impl Need {
             ),
             format!(
                 "give all nodes archive.url and a limit in [keep]: such entries then leave the \
-                 disks, and stay readable in the archive. If nobody needs them, set only [keep], or \
-                 remove all so far with `loglog trim --before {end}`"
+                 disks, and stay readable in the archive. If nobody needs them, set only [keep], \
+                 or remove all so far with `loglog trim --before {end}`"
             ),
         )
     }

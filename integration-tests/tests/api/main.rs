@@ -36,7 +36,6 @@ mod named;
 mod notify;
 mod observability;
 mod pipes;
-mod positions;
 mod releases;
 mod services;
 mod short_path;

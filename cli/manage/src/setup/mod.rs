@@ -433,9 +433,11 @@ impl Args {
             _ if self.like.is_some() => KEPT,
             _ => "",
         };
-        let older = self.archive.as_ref().filter(|_| self.keep.is_some()).map(|url| {
-            format!("Programs that read older entries than the nodes keep add {url} to their endpoints.\n\n")
-        });
+        let older = self
+            .archive
+            .as_ref()
+            .filter(|_| self.keep.is_some())
+            .map(|url| format!("Readers of older entries add {url} to their endpoints.\n\n"));
         let older = older.unwrap_or_default();
         let archive = match self.archive.as_ref().filter(|_| self.has_old_log()) {
             Some(url) => format!(

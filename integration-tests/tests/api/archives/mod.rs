@@ -7,6 +7,7 @@ mod credentials;
 mod expiry;
 mod first_start;
 mod new_cluster;
+mod positions;
 mod readers;
 mod signals;
 mod stores;
