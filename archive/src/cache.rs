@@ -2,6 +2,7 @@
 //! order. Their bytes are kept for a while, since the readers of partitions need the same ones.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -173,6 +174,17 @@ impl<O: Objects> Cache<O> {
             }
         }
         self.objects.bytes(offset, limit.clamp(Length::new(1), Length::new(BYTES_MIN))).await
+    }
+
+    /// Drops the finished downloads that have a byte of `range`.
+    pub(crate) fn forget(&self, range: &Range<Offset>) {
+        let state = &mut *self.state();
+        let before = state.downloads.range(..range.end).rev();
+        let within = before.take_while(|(_, it)| it.end > range.start);
+        let kept: Vec<_> = within.filter(|(_, it)| it.kept.is_some()).map(|it| *it.0).collect();
+        for start in kept {
+            state.remove(start);
+        }
     }
 
     /// Begins the downloads that a read lacks. Returns the one with its first byte, and its start.

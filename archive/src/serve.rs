@@ -60,7 +60,7 @@ pub async fn connect_lazily(
 /// As [`connect_lazily`], but beside nodes the archive is a [`LazyArchive`].
 ///
 /// # Errors
-/// [`ArchiveError`] if an address is invalid, or names a folder that holds no archive.
+/// [`ArchiveError`] if an address is invalid.
 pub async fn connect_gateway(
     builder: ClientBuilder,
     endpoints: &str,
@@ -68,10 +68,6 @@ pub async fn connect_gateway(
     let (archives, nodes) = archives_and_nodes(endpoints)?;
     match archives[..] {
         [url] if !nodes.is_empty() => {
-            // A folder without an archive is a mistyped path, which no waiting cures.
-            if url.split_once("://").is_none_or(|(scheme, _)| scheme == "file") {
-                Archive::open(url).await?;
-            }
             let builder = builder.archive_source(LazyArchive::open(url).await);
             Ok(builder.endpoints(nodes.join(",")).connect_lazily()?)
         }
@@ -116,12 +112,11 @@ impl Archive {
     /// refused. A hole reads as [`Error::Trimmed`](loglog_client::Error::Trimmed).
     #[must_use]
     pub fn client(&self) -> Client {
-        self.client_with(KEPT_BYTES_MAX)
+        self.client_with(Cache::new(self.clone(), KEPT_BYTES_MAX))
     }
 
-    /// The same with a cache of so many bytes.
-    pub(crate) fn client_with(&self, kept_bytes_max: usize) -> Client {
-        let cache = Cache::new(self.clone(), kept_bytes_max);
+    /// The same with a cache of this archive.
+    pub(crate) fn client_with(&self, cache: Arc<Cache<Self>>) -> Client {
         let server = Server { archive: self.clone(), cache, searches: Arc::default() };
         Client::builder().request_timeout(REQUEST_TIMEOUT).local(LocalEndpoint::new(server))
     }

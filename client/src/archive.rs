@@ -24,6 +24,24 @@ pub trait ArchiveSource: Debug + Send + Sync + 'static {
         self.client()
     }
 
+    /// Ends when the first attempt to open it has ended, or has taken some seconds.
+    fn opening(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    /// Whether it is a folder, so that requests cost no money.
+    fn is_folder(&self) -> bool {
+        false
+    }
+
+    /// The URL of the object with the byte at `offset`, by the last listing.
+    fn object_at(&self, _offset: Offset) -> Option<String> {
+        None
+    }
+
+    /// Has the next read of these bytes ask the store, which may have a repaired object.
+    fn forget_downloads(&self, _range: Range<Offset>) {}
+
     /// The offsets that it has now, in order and with a hole between any two ranges. What lies
     /// before `from` may be left out.
     fn list(&self, from: Offset) -> BoxFuture<'_, Result<Vec<Range<Offset>>, String>>;

@@ -259,6 +259,13 @@ impl Client {
         self.shared.archive.is_some()
     }
 
+    /// The log's archive, if the client was given one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn archive_source(&self) -> Option<&dyn ArchiveSource> {
+        self.shared.archive.as_deref()
+    }
+
     /// The offsets that the log's archive has, if the client was given one.
     ///
     /// # Errors
@@ -275,7 +282,7 @@ impl Client {
     #[doc(hidden)]
     pub async fn list_archive(&self, from: Offset) -> Result<Vec<Range<Offset>>, String> {
         let Some(source) = &self.shared.archive else { return Ok(Vec::new()) };
-        self.archive().await.map_err(|error| error.to_string())?;
+        self.opened_archive().await.map_err(|error| error.to_string())?;
         source.list(from).await
     }
 
@@ -302,6 +309,15 @@ impl Client {
     /// The client of the log's archive, if it was given one.
     pub(crate) async fn archive(&self) -> Result<Option<Self>, Error> {
         self.archive_by(ArchiveSource::client).await
+    }
+
+    /// The same for a request that only the archive can answer. Just after a gateway's start, it
+    /// waits briefly until the archive is open.
+    pub(crate) async fn opened_archive(&self) -> Result<Option<Self>, Error> {
+        if let Some(source) = &self.shared.archive {
+            source.opening().await;
+        }
+        self.archive().await
     }
 
     async fn archive_by(

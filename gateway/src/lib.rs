@@ -8,6 +8,7 @@ pub mod blocks;
 pub mod checkpoint;
 pub mod cleaner;
 mod error;
+mod following;
 mod members;
 pub mod metrics;
 pub mod needs;
@@ -21,6 +22,7 @@ mod waiters;
 
 pub use access::{Gate, Secret, bearer_token};
 pub use error::{Damage, StoreError, blocking, contained};
+pub use following::Following;
 pub use port::Port;
 pub use progress::{APPLY_TIMEOUT, Behind, Progress};
 pub use threads::{SocketThread, SocketThreads};

@@ -4,10 +4,12 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use loglog_client::follower::{self, Follower, OwnEntries};
+use loglog_client::follower::{self, OwnEntries};
 use loglog_client::{Client, Offset};
 use tokio::sync::watch;
 use tokio::time::timeout;
+
+use crate::Following;
 
 /// How long a request waits for the store, as long as the client tries an append.
 pub const APPLY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -51,9 +53,10 @@ impl Progress {
         })
     }
 
-    /// The entries that the store lacks. Its owner must [advance](Self::advance) to their end.
-    pub fn follower(&self) -> Follower {
-        Follower::new(self.log.clone(), Arc::clone(&self.own), self.applied())
+    /// The entries that the store of this `service` lacks. Its owner must
+    /// [advance](Self::advance) to their end.
+    pub fn follower(&self, service: &'static str) -> Following {
+        Following::new(self.log.clone(), Arc::clone(&self.own), service, self.applied())
     }
 
     pub fn applied(&self) -> Offset {

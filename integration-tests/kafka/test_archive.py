@@ -46,11 +46,10 @@ class Served(Case):
         with self.assertRaises(AssertionError):
             batches(self.gateway, "clicks")
         await_status(self.cluster, "error", "the archive has lost data of topic 'clicks'")
-        until("the lost records to be passed", lambda: self.user.bounds("clicks")[0] > 0)
+        self.assertEqual(self.user.bounds("clicks")[0], 0, "nothing is skipped")
         self.assertEqual(self.user.read("ledger"), self.ledger)
         self.bucket.objects.update(taken)
         await_well(self.cluster)
-        until("the records to be back", lambda: self.user.bounds("clicks")[0] == 0)
         self.assertEqual(len(self.user.read("clicks")), count)
 
     def test_a_hole_is_found_though_nobody_reads(self):

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use loglog_client::checkpoint::Checkpoint;
-use loglog_gateway::blocks::Sequences;
+use loglog_gateway::blocks::{SequenceId, Sequences};
 use loglog_gateway::cleaner::{Cleaner, LocalLimits, Report, Setback, Tenant};
 
 use crate::gateway::Gateway;
@@ -30,6 +30,10 @@ impl Tenant for Gateway {
     fn describe(&self, id: u64) -> Option<String> {
         let path = self.store.read(|view| view.stream(id)).ok()??.path;
         Some(if self.admits_all { format!("stream {path:?}") } else { "a stream".to_owned() })
+    }
+
+    fn how_to_give_up(&self, _: SequenceId, _: i64) -> String {
+        "delete the stream and its forks with --purge".to_owned()
     }
 
     fn oldest_read_since(&self, at: u64) -> Option<u64> {

@@ -13,6 +13,8 @@ const MAGIC: &[u8] = &streams_magic(1);
 const MAGIC_2: &[u8] = &streams_magic(2);
 /// Version 3 is written only for a command with an author, and only from the store's version 4 on.
 const MAGIC_3: &[u8] = &streams_magic(3);
+/// Version 4 is written only for a fork, and only from the store's version 5 on.
+const MAGIC_4: &[u8] = &streams_magic(4);
 /// The longest subject, which is that of the longest token.
 pub(crate) const SUBJECT_BYTES_MAX: usize = 8 << 10;
 /// The most versions in a condition.
@@ -43,6 +45,17 @@ pub(crate) struct Command {
     pub(crate) expected: Option<Vec<Expected>>,
     #[serde(skip)]
     pub(crate) author: Option<Author>,
+    #[serde(skip)]
+    pub(crate) lookup: Option<Lookup>,
+}
+
+/// What the sender of a fork has found in the bytes of its source, so that apply reads nothing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Lookup {
+    /// The id of the stream that it has looked into.
+    pub(crate) source: Option<u64>,
+    /// Where the fork begins, if that stream has such a position.
+    pub(crate) base: Option<u64>,
 }
 
 /// Who has sent a command whose outcome depends on that.
@@ -180,10 +193,15 @@ impl Command {
     }
 
     pub(crate) fn encode(&self, data: &[u8]) -> Bytes {
-        let (magic, encoded) = match (&self.expected, &self.author) {
-            (None, None) => (MAGIC, rmp_serde::to_vec(self)),
-            (Some(expected), None) => (MAGIC_2, rmp_serde::to_vec(&(self, expected))),
-            (expected, Some(author)) => (MAGIC_3, rmp_serde::to_vec(&(self, (expected, author)))),
+        let (magic, encoded) = match (&self.expected, &self.author, &self.lookup) {
+            (None, None, None) => (MAGIC, rmp_serde::to_vec(self)),
+            (Some(expected), None, None) => (MAGIC_2, rmp_serde::to_vec(&(self, expected))),
+            (expected, Some(author), None) => {
+                (MAGIC_3, rmp_serde::to_vec(&(self, (expected, author))))
+            }
+            (expected, author, Some(lookup)) => {
+                (MAGIC_4, rmp_serde::to_vec(&(self, (expected, author, lookup))))
+            }
         };
         [magic, &encoded.expect("a vector takes every command"), data].concat().into()
     }
@@ -205,6 +223,11 @@ impl Command {
                 let (command, (expected, author)) =
                     <(Self, (_, Author))>::deserialize(&mut decoder).ok()?;
                 Self { expected, author: Some(author), ..command }
+            }
+            MAGIC_4 => {
+                let (command, (expected, author, lookup)) =
+                    <(Self, (_, _, Lookup))>::deserialize(&mut decoder).ok()?;
+                Self { expected, author, lookup: Some(lookup), ..command }
             }
             _ => return None,
         };
@@ -292,6 +315,16 @@ mod tests {
             \x92\xc0\x92\x92\xa3app\xa1u\xc3";
         assert_eq!(command.encode(b""), bytes[..]);
         assert_eq!(Command::decode(bytes).unwrap().0.encode(b""), bytes[..]);
+        assert!((0..bytes.len()).all(|length| Command::decode(&bytes[..length]).is_none()));
+    }
+
+    #[test]
+    fn the_lookup_of_a_fork_makes_version_4() {
+        let lookup = Some(Lookup { source: Some(4), base: Some(5) });
+        let command = Command { lookup, ..command("/s", Action::Delete) };
+        let bytes = b"LLs4\x92\x95\x92\x01\x02\x03\xa2/s\x00\xa6Delete\x93\xc0\xc0\x92\x04\x05";
+        assert_eq!(command.encode(b""), bytes[..]);
+        assert_eq!(Command::decode(bytes).unwrap().0.lookup, lookup);
         assert!((0..bytes.len()).all(|length| Command::decode(&bytes[..length]).is_none()));
     }
 

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use loglog_client::{Error, Offset};
 use loglog_gateway::Behind;
-use loglog_gateway::blocks::{Block, Body, Cache, ReadError, Recent, Row, load_bodies};
+use loglog_gateway::blocks::{Block, Body, Cache, ReadError, Recent, Row};
+use loglog_gateway::cleaner::Spot;
 use loglog_ingress::{Owner, Quota};
 
 use crate::chunks::{self, stream_id};
-use crate::command::{Fork, Format};
+use crate::command::{Fork, Format, Lookup};
 use crate::error::StoreError;
 use crate::gateway::Gateway;
 use crate::lineages;
@@ -160,7 +161,10 @@ impl Gateway {
                     };
                     let all = match replayed {
                         Some(all) => all,
-                        None => blocks.rows_of(&self.log, (reads, owner), &block).await?,
+                        None => {
+                            let reading = blocks.rows_of(&self.log, (reads, owner), &block);
+                            self.cleaner.watch_read(Some(Spot::of_block(&block)), reading).await?
+                        }
                     };
                     let wanted = range.start.cast_signed()..range.end.min(enough).cast_signed();
                     let first = all.partition_point(|row| row.last < wanted.start);
@@ -176,7 +180,7 @@ impl Gateway {
             }
         }
         let loading = rows.iter_mut().map(|(row, _)| row).collect();
-        load_bodies(&self.log, (reads, owner), loading, chunks::is_sound).await?;
+        self.cleaner.load_bodies((reads, owner), loading).await?;
 
         for (row, end) in rows {
             let bytes = chunks::slice(&row, &(at..end)).ok_or(FetchError::Missing)?;
@@ -204,6 +208,12 @@ impl Gateway {
                     known_start = start;
                     self.progress.catch_up().await?;
                 }
+                // What an archive lacks may come back, so no reader is told to go on behind it.
+                Err(FetchError::Log(ReadError::Log(Error::Trimmed { offset, .. })))
+                    if self.log.has_archive() =>
+                {
+                    return Err(ReadError::Damaged(offset).into());
+                }
                 fetched => return Ok(fetched?.concat()),
             }
         }
@@ -223,18 +233,45 @@ impl Gateway {
         }
     }
 
+    /// What the command for `fork` tells apply.
+    pub(crate) async fn look_up(
+        self: &Arc<Self>,
+        owner: Owner,
+        fork: &Fork,
+    ) -> Result<Lookup, FetchError> {
+        // Apply knows the source's tail.
+        if fork.position.is_none() {
+            return Ok(Lookup::default());
+        }
+        self.progress.catch_up().await?;
+        let Some(source) = self.store.read(|view| view.at_path(&fork.source))? else {
+            return Ok(Lookup::default());
+        };
+        let base = self.base_in(owner, &source, fork).await?.position;
+        Ok(Lookup { source: Some(source.id), base })
+    }
+
     /// Where `fork` would begin in the present state. It never waits for apply.
     pub(crate) async fn fork_base(
         self: &Arc<Self>,
         owner: Owner,
         fork: &Fork,
     ) -> Result<ForkBase, FetchError> {
+        match self.store.read(|view| view.at_path(&fork.source))? {
+            Some(source) => self.base_in(owner, &source, fork).await,
+            None => Ok(ForkBase::default()),
+        }
+    }
+
+    async fn base_in(
+        self: &Arc<Self>,
+        owner: Owner,
+        source: &Stream,
+        fork: &Fork,
+    ) -> Result<ForkBase, FetchError> {
         let mut base = ForkBase::default();
-        let Some(source) = self.store.read(|view| view.at_path(&fork.source))? else {
-            return Ok(base);
-        };
-        let offset = lineages::fork_offset(fork, &source);
-        let Some(position) = lineages::position(&self.store, &source, offset)? else {
+        let offset = lineages::fork_offset(fork, source);
+        let Some(position) = lineages::position(&self.store, source, offset)? else {
             return Ok(base);
         };
         let mut fetch = async |range: Range<u64>| {

@@ -141,9 +141,16 @@ impl Server {
     }
 
     async fn serve_until(self, stop: BoxFuture<'_, ()>) -> Result<(), GatewayError> {
-        let (report, serves, reporter) = (self.report(), self.ready(), self.log.clone());
+        let (report, ready, reporter) = (self.report(), self.ready(), self.log.clone());
         let Self { mut incoming, mut connections, log, logger, folder, options, routes, .. } = self;
         let port = &routes.connections.port;
+        let serves = async {
+            ready.await;
+            let serving = routes.gateway.borrow().clone();
+            if let Some(gateway) = serving {
+                gateway.cleaner.first_look().await;
+            }
+        };
         let health = || async { routes.health().await.map_err(|it| it.to_string()) };
         let serving = async {
             tokio::select! {

@@ -430,7 +430,8 @@ impl Store {
         })
     }
 
-    /// After the switch, only the first of `entries` may be a fork, which begins at `fork_base`.
+    /// After the switch, only the first of `entries` may be a fork without a lookup. That begins at
+    /// `fork_base`.
     pub(crate) fn apply(
         &self,
         entries: &[Entry],
@@ -465,6 +466,9 @@ impl Store {
                     continue;
                 }
                 if command.needs_version_4() && !(entry.is_service() && self.has_subjects()) {
+                    continue;
+                }
+                if command.lookup.is_some() && !(entry.is_service() && self.has_lineages()) {
                     continue;
                 }
                 if let Some(step) = SwitchStep::of(&command).filter(|_| entry.is_service()) {
@@ -870,6 +874,32 @@ mod tests {
         let create =
             Create { content_type: String::new(), lifetime: None, is_closed: false, fork: None };
         run(store, path, 0, Action::Create(create), data);
+    }
+
+    #[test]
+    fn a_fork_begins_where_its_lookup_says_unless_that_is_of_another_stream() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = open(dir.path()).unwrap();
+        switch(&store);
+        create(&store, 7, b"abcd");
+        let id = store.read(|view| view.at_path("7")).unwrap().unwrap().id;
+        let fork = |path: &str, source, base| {
+            let fork = Some(Fork { source: "7".to_owned(), position: Some((id, 1)), further: 2 });
+            let create =
+                Create { content_type: String::new(), lifetime: None, is_closed: false, fork };
+            let lookup = Some(crate::command::Lookup { source: Some(source), base });
+            let payload = Command { lookup, ..command(path, Action::Create(create)) }.encode(&[]);
+            apply(&store, payload, ForkBase::default());
+            store.read(|view| view.at_path(path)).unwrap().map(|it| it.base)
+        };
+        assert_eq!(fork("early", id, Some(3)), None, "gateways of 0.3.0 would skip it");
+        let head =
+            |change: fn(&mut Head)| change(&mut store.switched.lock().as_mut().unwrap().head);
+        head(|it| (it.has_subjects, it.has_lineages) = (true, true));
+        assert_eq!(fork("sound", id, Some(3)), Some(3));
+        assert_eq!(fork("none", id, None), None);
+        assert_eq!(fork("beyond", id, Some(5)), None);
+        assert_eq!(fork("other", id + 1, Some(3)), None);
     }
 
     #[test]

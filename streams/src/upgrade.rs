@@ -40,7 +40,8 @@ const ABSENCE_MIN: Duration = REPORT_INTERVAL.saturating_mul(2).saturating_add(P
 pub(crate) enum Upgrade {
     /// Version 4: a command can name its subject, and a deleted stream can be brought back.
     Subjects,
-    /// Version 5: offsets and tags name [their lineage](crate::lineages).
+    /// Version 5: offsets and tags name [their lineage](crate::lineages), and a fork's command has
+    /// its [`Lookup`](crate::command::Lookup).
     Lineages,
 }
 

@@ -40,13 +40,11 @@ pub(crate) async fn create(
         return Err(Failure::bad("a PUT changes no stream: send If-Match with POST or DELETE"));
     }
     let mut create = headers::create(&head.headers)?;
+    let mut lookup = None;
     if let Some(fork) = &mut create.fork {
         fork.source = paths::resolve(gateway, &fork.source).await?;
-        if fork.position.is_some() {
-            // Data that cannot be read would hold up every gateway at this command.
-            gateway.catch_up().await?;
-            gateway.fork_base(permit.connection.owner(), fork).await?;
-        }
+        // Before version 5, data that cannot be read would hold up every gateway at this command.
+        lookup = Some(gateway.look_up(permit.connection.owner(), fork).await?);
     }
     if create.content_type.is_empty() {
         create.content_type = match &create.fork {
@@ -62,6 +60,7 @@ pub(crate) async fn create(
     let format = Format::of(&create.content_type);
     let mut upload = Upload::new(gateway, head, permit, Action::Create(create)).await?;
     let rest = upload.receive(head, body, format, memory).await;
+    upload.command.lookup = lookup.filter(|_| gateway.store.has_lineages());
     upload.finish(rest.map(Option::unwrap_or_default)).await
 }
 

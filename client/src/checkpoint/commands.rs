@@ -1,6 +1,9 @@
 //! How the gateways' commands begin, which are older than the common header. The gateways encode
 //! with these definitions, so that the trimmer knows every version that they write.
 
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
 use crate::read::Entry;
 
 /// The hold of the Kafka gateways.
@@ -17,6 +20,21 @@ const STREAMS_LETTERS: [u8; 3] = *b"LLs";
 pub const fn streams_magic(version: u8) -> [u8; 4] {
     let [one, two, three] = STREAMS_LETTERS;
     [one, two, three, b'0' + version]
+}
+
+/// Whether the payload of a service's entry only says that a Kafka gateway lives. Each one appends
+/// that every two seconds, and no restore needs it.
+#[must_use]
+pub fn is_heartbeat(payload: &[u8]) -> bool {
+    #[derive(Deserialize)]
+    enum Command {
+        Alive(IgnoredAny),
+    }
+    let Some([_version, command @ ..]) = payload.strip_prefix(KAFKA_MAGIC) else { return false };
+    let mut decoder = rmp_serde::Deserializer::from_read_ref(command);
+    // Deeper nesting is not ours, and could overflow the stack.
+    decoder.set_max_depth(16);
+    <(u64, IgnoredAny, Command)>::deserialize(&mut decoder).is_ok()
 }
 
 /// The hold of the gateways whose command this entry is.

@@ -18,7 +18,7 @@ use bytes::{Buf as _, BufMut as _, Bytes};
 use loglog_proto::{Length, Offset};
 
 #[doc(hidden)]
-pub use self::commands::{KAFKA, KAFKA_MAGIC, STREAMS, streams_magic};
+pub use self::commands::{KAFKA, KAFKA_MAGIC, STREAMS, is_heartbeat, streams_magic};
 #[doc(hidden)]
 pub use self::header::ERASURE;
 pub use self::header::{HISTORY, Named, PIECE};

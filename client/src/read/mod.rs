@@ -136,7 +136,7 @@ impl Client {
         ReadOptions { offset, limit, .. }: ReadOptions,
         start: Offset,
     ) -> Result<(Data, Connection), Error> {
-        let Some(archive) = self.archive().await? else {
+        let Some(archive) = self.opened_archive().await? else {
             return Err(Error::Trimmed { offset, start });
         };
         let limit = limit.min(start.max(offset + Length::new(1)) - offset);

@@ -131,15 +131,27 @@ impl Draft {
 
     /// Adds `rewrite`, with `rows` cut into blocks that weigh up to `block_bytes`. It must be the
     /// only one of its sequence.
-    pub fn add(&mut self, mut rewrite: Rewrite, mut rows: &[Row], block_bytes: usize) {
-        let overlaps = rows.first().is_some_and(|row| row.last < rewrite.range.start);
-        assert!(!overlaps, "a block would overlap the one before it");
-        let inline = rows.iter().filter(|row| row.pointer().is_none());
-        self.data.reserve(inline.map(Row::weight).sum());
-        while let Some(block) = rows.split_off(..Self::cut(rows, block_bytes))
-            && let Some(summary) = encode(block, &mut self.data)
-        {
-            rewrite.blocks.push(summary);
+    pub fn add(&mut self, rewrite: Rewrite, rows: &[Row], block_bytes: usize) {
+        self.add_groups(rewrite, [rows], block_bytes);
+    }
+
+    /// The same, but no block has rows of two `groups`.
+    pub fn add_groups<'a>(
+        &mut self,
+        mut rewrite: Rewrite,
+        groups: impl IntoIterator<Item = &'a [Row]>,
+        block_bytes: usize,
+    ) {
+        for mut rows in groups {
+            let overlaps = rows.first().is_some_and(|row| row.last < rewrite.range.start);
+            assert!(!overlaps, "a block would overlap the one before it");
+            let inline = rows.iter().filter(|row| row.pointer().is_none());
+            self.data.reserve(inline.map(Row::weight).sum());
+            while let Some(block) = rows.split_off(..Self::cut(rows, block_bytes))
+                && let Some(summary) = encode(block, &mut self.data)
+            {
+                rewrite.blocks.push(summary);
+            }
         }
         self.rewrites.push(rewrite);
     }

@@ -154,11 +154,35 @@ impl Sequence {
         self.blocks(0).map(of_block).chain(loose).sum()
     }
 
-    /// The position behind its first rows that all need a byte of the log before `offset`.
-    pub fn end_of_first_rows_before(&self, offset: u64) -> Option<i64> {
-        let blocks = self.blocks(0).map(|it| (it.summary.last, it.extent().start < offset));
-        let loose = self.loose.iter().map(|it| (it.last, it.pointer().is_some() && it.at < offset));
-        blocks.chain(loose).take_while(|(_, is_old)| *is_old).last().map(|(last, _)| last + 1)
+    /// About the bytes of its newest rows that need no byte of the log before `offset`. It assumes
+    /// that older rows lie earlier in the log, and so looks at few blocks.
+    pub fn bytes_from(&self, offset: u64) -> u64 {
+        let Some(newest) = self.blocks(0).next_back() else { return self.loose_bytes };
+        let (mut unknown, mut passed) = (0..newest.summary.last.saturating_add(1), None);
+        while !unknown.is_empty() {
+            let middle = unknown.start.midpoint(unknown.end - 1);
+            match self.blocks(middle).next().filter(|it| it.extent().start < offset) {
+                Some(block) => (unknown.start, passed) = (block.summary.last + 1, Some(block)),
+                None => unknown.end = middle,
+            }
+        }
+        let behind =
+            |it: &Block| newest.summary.bytes_so_far.saturating_sub(it.summary.bytes_so_far);
+        passed.map_or(u64::MAX, behind).min(self.block_bytes) + self.loose_bytes
+    }
+
+    /// The position behind its last row that needs a byte of the log before `offset`.
+    pub fn end_of_rows_needing(&self, offset: u64) -> Option<i64> {
+        let loose = self.loose.iter().rfind(|row| row.pointer().is_some() && row.at < offset);
+        let block = || self.blocks(0).rfind(|it| it.extent().start < offset);
+        Some(loose.map(|it| it.last).or_else(|| Some(block()?.summary.last))? + 1)
+    }
+
+    /// The position behind its last block or loose row that was wholly appended before `offset`.
+    pub fn end_of_rows_appended_before(&self, offset: u64) -> Option<i64> {
+        let loose = self.loose.iter().rfind(|row| row.at < offset);
+        let block = || self.blocks(0).rfind(|it| it.summary.last_at < offset);
+        Some(loose.map(|it| it.last).or_else(|| Some(block()?.summary.last))? + 1)
     }
 
     fn push(&mut self, row: Row) {
@@ -252,15 +276,34 @@ impl Sequences {
         Some((Offset::new(start), id))
     }
 
-    /// A sequence that may need a byte in `range`. Of the blocks that begin before it, it looks at
-    /// no more than `blocks_max`.
-    pub fn find_in(&self, range: &Range<u64>, blocks_max: usize) -> Option<SequenceId> {
+    /// The oldest offset that a block or a loose row needs, and its sequence.
+    pub fn oldest_byte(&self) -> Option<(Offset, SequenceId)> {
+        let loose = self.iter().filter_map(|(id, it)| Some((it.loose_pointers()?.1.start, id)));
+        loose.map(|(start, id)| (Offset::new(start), id)).chain(self.oldest_block()).min()
+    }
+
+    /// The sequence and last position of a block or loose row that begins to need the log at
+    /// `offset`, or as little before it as possible.
+    pub fn last_place_from(&self, offset: u64) -> Option<(SequenceId, i64)> {
+        let block = self.books.layout.starts_in(0..offset.saturating_add(1)).next_back();
+        let loose = self.iter().filter_map(|(id, it)| {
+            let (first, extent) = it.loose_pointers()?;
+            (extent.start <= offset).then_some((extent.start, id, first))
+        });
+        loose.chain(block).max().map(|(_, id, last)| (id, last))
+    }
+
+    /// A sequence that may need a byte in `range`, and the position behind the rows that do. Of the
+    /// blocks that begin before it, it looks at no more than `blocks_max`.
+    pub fn find_in(&self, range: &Range<u64>, blocks_max: usize) -> Option<(SequenceId, i64)> {
         let overlaps = |it: Range<u64>| it.start < range.end && range.start < it.end;
         let mut near = self.books.layout.starts_in(0..range.end).rev().take(blocks_max);
         let block = near.find(|(_, id, last)| overlaps(self.block(*id, *last).extent()));
-        block.map(|(_, id, _)| id).or_else(|| {
-            let is_in = |it: &Sequence| it.loose_pointers().is_some_and(|it| overlaps(it.1));
-            self.iter().find(|(_, it)| is_in(it)).map(|(id, _)| id)
+        block.map(|(_, id, last)| (id, last + 1)).or_else(|| {
+            self.iter().filter(|(_, it)| it.loose_pointed_bytes > 0).find_map(|(id, it)| {
+                let row = it.loose.iter().rfind(|row| row.pointer().is_some_and(overlaps))?;
+                Some((id, row.last + 1))
+            })
         })
     }
 

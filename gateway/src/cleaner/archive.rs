@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use loglog_client::{Client, Error, Length, Offset};
+use loglog_client::{ArchiveSource, Client, Error, Length, Offset};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 
@@ -18,6 +18,11 @@ const POLL: Duration = Duration::from_millis(250);
 const LISTING_INTERVAL: Duration = Duration::from_secs(5);
 /// Between two searches for losses, for each [`PAGE_BYTES`] that lie in the archive alone.
 const AUDIT_INTERVAL: Duration = Duration::from_secs(30);
+/// The same for a bucket while nothing is trimmed or lost. So six gateways of an idle cluster send
+/// under 100 requests an hour.
+pub(super) const QUIET_AUDIT_INTERVAL: Duration = Duration::from_secs(1800);
+/// The hold passes no live data by a listing that is older, since the archive may be gone by now.
+const LISTING_AGE_MAX: Duration = LISTING_INTERVAL.saturating_mul(2);
 /// A store that answers lists a page sooner. A new log has its archive by then.
 const PATIENCE: Duration = Duration::from_secs(15);
 /// About what one page of a listing covers: a thousand segments of the default size.
@@ -36,9 +41,13 @@ pub(super) struct Needs {
     /// From the oldest live byte to the start of the nodes' log, if that lies behind it.
     pub(super) alone: Option<Range<u64>>,
     pub(super) hold: u64,
-    /// Whether the hold waits for the archiver.
-    pub(super) waits: bool,
-    /// Whether the disks fill up meanwhile.
+    /// The hold waits for the archiver until the archive reaches this offset.
+    pub(super) awaited_end: u64,
+    /// Whether the hold is about to pass live data.
+    pub(super) gives_up: bool,
+    /// Whether the last audit has missed live data.
+    pub(super) has_loss: bool,
+    /// Whether the disks fill up while the hold waits.
     pub(super) is_pressed: bool,
     /// What must be read back before the hold passes it, in order.
     pub(super) unchecked: Vec<Range<Offset>>,
@@ -50,6 +59,11 @@ pub(super) struct ArchiveWatch(Mutex<State>);
 #[derive(Default)]
 struct State {
     needs: Needs,
+    is_folder: bool,
+    /// Whether an audit has ended, or a round has found that none is needed.
+    has_looked: bool,
+    /// When the last listing ended, well or not.
+    listed_at: Option<Instant>,
     /// What the archive has behind its last hole.
     newest: Range<u64>,
     /// What was read back with sound CRCs, in order.
@@ -70,24 +84,18 @@ struct State {
 /// A listing of all that the nodes no longer have.
 struct Audit {
     at: Instant,
-    /// It says nothing of the offsets before this one.
-    from: u64,
-    start: u64,
+    /// It says nothing of other offsets than these.
+    alone: Range<u64>,
     missing: Vec<Range<u64>>,
 }
 
 impl Audit {
-    fn of(listed: &[Range<u64>], Range { start: from, end: nodes_start }: Range<u64>) -> Self {
+    fn of(listed: &[Range<u64>], alone: Range<u64>) -> Self {
         let ends = [0].into_iter().chain(listed.iter().map(|it| it.end));
-        let starts = listed.iter().map(|it| it.start).chain([nodes_start]);
-        let gaps = ends.zip(starts).map(|(from, to)| from..to.min(nodes_start));
-        let start = listed.first().map_or(nodes_start, |it| it.start.min(nodes_start));
-        Self {
-            at: Instant::now(),
-            from,
-            start,
-            missing: gaps.filter(|it| !it.is_empty()).collect(),
-        }
+        let starts = listed.iter().map(|it| it.start).chain([alone.end]);
+        let gaps = ends.zip(starts).map(|(from, to)| from..to.min(alone.end));
+        let missing = gaps.filter(|it| !it.is_empty()).collect();
+        Self { at: Instant::now(), alone, missing }
     }
 }
 
@@ -104,20 +112,29 @@ impl State {
     /// Inherited rows can need older bytes than the last audit has looked for.
     fn drop_useless_audit(&mut self) {
         let alone = self.needs.alone.as_ref();
-        self.audit.take_if(|audit| alone.is_none_or(|it| it.start < audit.from));
+        self.audit.take_if(|audit| alone.is_none_or(|it| it.start < audit.alone.start));
+    }
+
+    fn is_audit_due(&self, alone: &Range<u64>) -> bool {
+        let Some(audit) = self.audit.as_ref().filter(|_| !self.is_doubted) else { return true };
+        let is_quiet = !self.is_folder && !self.needs.has_loss && audit.alone.end == alone.end;
+        let interval = if is_quiet { QUIET_AUDIT_INTERVAL } else { AUDIT_INTERVAL };
+        audit.at.elapsed() >= interval * self.pages()
     }
 
     /// From where a listing is due, and for an audit what lies in the archive alone.
     fn begin_listing(&mut self) -> Option<(u64, Option<Range<u64>>)> {
-        let interval = AUDIT_INTERVAL * self.pages();
-        let is_stale = self.audit.as_ref().is_none_or(|it| it.at.elapsed() >= interval);
-        let due = match self.needs.alone.clone().filter(|_| is_stale || self.is_doubted) {
+        let Needs { alone, hold, awaited_end, gives_up, is_pressed, .. } = &self.needs;
+        let pause = if *is_pressed { LISTING_INTERVAL / 10 } else { LISTING_INTERVAL };
+        let is_first_look = alone.is_some() && !self.has_looked && self.error.is_none();
+        if !is_first_look && self.listed_at.is_some_and(|at| at.elapsed() < pause) {
+            return None;
+        }
+        let waits = *gives_up || *awaited_end > self.newest.end;
+        let due = match alone.clone().filter(|it| self.is_audit_due(it)) {
             Some(alone) => (alone.start, Some(alone)),
-            None if self.needs.waits || !self.has_answered => (self.needs.hold, None),
-            None => {
-                self.newest = 0..0;
-                return None;
-            }
+            None if waits || !self.has_answered => (*hold, None),
+            None => return None,
         };
         self.is_doubted = false;
         self.asked_at.get_or_insert_with(Instant::now);
@@ -125,14 +142,14 @@ impl State {
     }
 
     fn note(&mut self, listed: Result<Vec<Range<Offset>>, String>, alone: Option<Range<u64>>) {
-        self.has_answered = listed.is_ok();
+        (self.has_answered, self.listed_at) = (listed.is_ok(), Some(Instant::now()));
         match listed {
             Ok(listed) => {
                 let listed: Vec<_> = listed.iter().map(|it| it.start.get()..it.end.get()).collect();
                 (self.asked_at, self.error) = (None, None);
                 self.newest = listed.last().cloned().unwrap_or_default();
                 if let Some(alone) = alone {
-                    self.audit = Some(Audit::of(&listed, alone));
+                    (self.audit, self.has_looked) = (Some(Audit::of(&listed, alone)), true);
                     self.drop_useless_audit();
                 }
             }
@@ -204,6 +221,7 @@ impl ArchiveWatch {
         if !log.has_archive() {
             std::future::pending().await
         }
+        self.0.lock().is_folder = log.archive_source().is_some_and(ArchiveSource::is_folder);
         tokio::select! {
             never = self.keep_listing(log) => never,
             never = self.keep_checking(log) => never,
@@ -231,13 +249,12 @@ impl ArchiveWatch {
             let Some((from, alone)) = due else { continue };
             let listed = log.list_archive(Offset::new(from)).await;
             self.0.lock().note(listed, alone);
-            let is_pressed = self.0.lock().needs.is_pressed;
-            sleep(if is_pressed { LISTING_INTERVAL / 10 } else { LISTING_INTERVAL }).await;
         }
     }
 
     pub(super) fn want(&self, needs: Needs) {
         let state = &mut *self.0.lock();
+        state.has_looked |= needs.alone.is_none();
         state.needs = needs;
         state.drop_useless_audit();
     }
@@ -253,6 +270,19 @@ impl ArchiveWatch {
         }
     }
 
+    pub(super) fn is_listing_old(&self) -> bool {
+        self.0.lock().listed_at.is_none_or(|at| at.elapsed() > LISTING_AGE_MAX)
+    }
+
+    /// Whether live data lies in the archive alone.
+    pub(super) fn has_only_copy(&self) -> bool {
+        self.0.lock().needs.alone.is_some()
+    }
+
+    pub(super) fn has_looked(&self) -> bool {
+        self.0.lock().has_looked
+    }
+
     pub(super) fn doubt(&self) {
         self.0.lock().is_doubted = true;
     }
@@ -260,11 +290,6 @@ impl ArchiveWatch {
     /// Has the newest objects listed, which shows whether the store answers.
     pub(super) fn probe(&self) {
         self.0.lock().has_answered = false;
-    }
-
-    /// Neither the archive nor the nodes have a live byte before this offset.
-    pub(super) fn start(&self) -> u64 {
-        self.0.lock().audit.as_ref().map_or(0, |it| it.start)
     }
 
     /// The offsets that neither the archive nor the nodes have, in order.
@@ -327,11 +352,31 @@ mod tests {
     #[test]
     fn an_audit_misses_only_what_the_nodes_lack_too() {
         let audit = |listed: &[Range<u64>]| {
-            let Audit { start, missing, .. } = Audit::of(listed, 0..100);
-            (start, missing.into_iter().map(|it| (it.start, it.end)).collect::<Vec<_>>())
+            let Audit { missing, .. } = Audit::of(listed, 0..100);
+            missing.into_iter().map(|it| (it.start, it.end)).collect::<Vec<_>>()
         };
-        assert_eq!(audit(&[0..120, 150..200]), (0, vec![]));
-        assert_eq!(audit(&[10..20, 30..90]), (10, vec![(0, 10), (20, 30), (90, 100)]));
-        assert_eq!(audit(&[150..160, 170..200]), (100, vec![(0, 100)]));
+        assert_eq!(audit(&[0..120, 150..200]), []);
+        assert_eq!(audit(&[10..20, 30..90]), [(0, 10), (20, 30), (90, 100)]);
+        assert_eq!(audit(&[150..160, 170..200]), [(0, 100)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_bucket_is_listed_often_only_while_something_waits_for_it() {
+        let listings_per_hour = async |needs: Needs| {
+            let needs = Needs { alone: Some(0..100), hold: 100, ..needs };
+            let (mut state, mut count) = (State { needs, ..State::default() }, 0);
+            for _ in 0..3600 {
+                if let Some((_, alone)) = state.begin_listing() {
+                    state.note(Ok(Vec::from_iter([Offset::ZERO..Offset::new(200)])), alone);
+                    count += 1;
+                }
+                sleep(Duration::from_secs(1)).await;
+            }
+            count
+        };
+        assert_eq!(listings_per_hour(Needs { awaited_end: 200, ..Needs::default() }).await, 2);
+        assert_eq!(listings_per_hour(Needs { has_loss: true, ..Needs::default() }).await, 120);
+        assert_eq!(listings_per_hour(Needs { awaited_end: 201, ..Needs::default() }).await, 720);
+        assert_eq!(listings_per_hour(Needs { gives_up: true, ..Needs::default() }).await, 720);
     }
 }

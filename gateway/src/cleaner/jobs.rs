@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::future::ready;
 
-use futures_util::future::{Either, try_join_all};
-use loglog_client::Offset;
+use futures_util::future::{Either, join_all};
 use loglog_platform::machine;
 
 use super::plan::Plan;
@@ -19,10 +18,10 @@ const FURTHER_TURNS: usize = 7;
 /// Whether large bodies are copied into the blocks, or stay where they are.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Bodies {
-    /// Apart from those of archivable blocks that all lie before this offset.
-    Copied {
-        from: u64,
-    },
+    /// Apart from those before this hold. They have left the nodes, so the archive is not read.
+    CopiedFrom(u64),
+    /// Also from the archive.
+    Copied,
     Left,
 }
 
@@ -44,34 +43,57 @@ pub(super) async fn gather(
     let again = loose.iter().map(|(id, _)| (*id, false));
     let wanted = loose.iter().copied().chain(std::iter::repeat_n(again, FURTHER_TURNS).flatten());
     let job = Job { bodies: Bodies::Left, purpose: Purpose::Tidying, bytes_max: sizes.round() };
-    rewrite(service, wanted.collect(), run, job, sizes).await
+    rewrite(service, wanted.collect(), run, job, sizes).await.map(drop)
 }
 
-/// What the archive alone has before the `hold` stays there.
+/// A sequence that cannot be read keeps no other from being copied. The error then names it.
 pub(super) async fn copy(
     service: &impl Tenant,
-    Plan { pieces, copies, .. }: &Plan,
-    hold: Offset,
+    Plan { pieces, copies, hold, .. }: &Plan,
     sizes: Sizes,
 ) -> Result<(), Setback> {
     let old =
         pieces.iter().take_while(|it| it.extent.start < copies.before).filter_map(|it| it.place);
-    let before = copies.before.get();
-    let run = |id, sequence: &Sequence, from| Run::older_than(id, sequence, (from, before), sizes);
-    let bodies = Bodies::Copied { from: hold.get() };
+    // Without an archive, all that is live lies behind the hold, or is lost.
+    let hold = if service.cleaner().log.has_archive() { hold.get() } else { 0 };
+    let run = |id, sequence: &Sequence, from| {
+        Run::older_than(id, sequence, from, hold..copies.before.get(), sizes)
+    };
+    let bodies = Bodies::CopiedFrom(hold);
     let job = Job { bodies, purpose: Purpose::Freeing, bytes_max: copies.bytes };
-    rewrite(service, old.collect(), run, job, sizes).await
+    match rewrite(service, old.collect(), run, job, sizes).await?.pop_first() {
+        Some((id, setback)) => Err(setback.of_job(service, id, "copied")),
+        None => Ok(()),
+    }
 }
 
+/// A sequence that cannot be read is set aside.
 pub(super) async fn merge(
     service: &impl Tenant,
     small: &[(SequenceId, i64)],
     sizes: Sizes,
 ) -> Result<(), Setback> {
     let run = |id, sequence: &Sequence, from| Run::small(id, sequence, from, sizes);
-    let bodies = Bodies::Copied { from: 0 };
-    let job = Job { bodies, purpose: Purpose::Tidying, bytes_max: sizes.round() };
-    rewrite(service, small.iter().copied().collect(), run, job, sizes).await
+    let job = Job { bodies: Bodies::Copied, purpose: Purpose::Tidying, bytes_max: sizes.round() };
+    for (id, setback) in rewrite(service, small.iter().copied().collect(), run, job, sizes).await? {
+        set_aside(service, id, "merged", setback)?;
+    }
+    Ok(())
+}
+
+/// Lets other sequences go first for a while, since this one cannot be `done`, such as `compacted`.
+/// It returns a `setback` that would strike any sequence.
+pub fn set_aside(
+    service: &impl Tenant,
+    id: SequenceId,
+    done: &str,
+    setback: Setback,
+) -> Result<(), Setback> {
+    if !setback.may_be_of_one() {
+        return Err(setback);
+    }
+    service.cleaner().set_aside.add(id, setback.of_job(service, id, done));
+    Ok(())
 }
 
 /// Where in a sequence a job looks for a run.
@@ -95,6 +117,7 @@ impl Wanted for bool {
 }
 
 /// Appends the runs that `choose` finds for the `wanted` places, one entry after the other.
+/// Returns the sequences that it has passed over, since they cannot be read.
 ///
 /// A run is chosen only once the one before it is applied (rule 1). But its rows are read while
 /// that one is appended, and are used if the same run is then chosen.
@@ -104,16 +127,14 @@ async fn rewrite<P: Wanted>(
     choose: impl Fn(SequenceId, &Sequence, P) -> Option<Run>,
     Job { bodies, purpose, bytes_max }: Job,
     sizes: Sizes,
-) -> Result<(), Setback> {
-    let (cleaner, archivable, mut written) = (service.cleaner(), service.archivable(), 0);
+) -> Result<BTreeMap<SequenceId, Setback>, Setback> {
+    let (cleaner, mut written, mut failed) = (service.cleaner(), 0, BTreeMap::new());
     let read = async |run: &Run| match bodies {
-        Bodies::Copied { from } if archivable.contains_key(&run.id().topic) => {
-            cleaner.read_from(run, from).await
-        }
-        Bodies::Copied { .. } => cleaner.read(run).await,
+        Bodies::CopiedFrom(hold) => cleaner.read_from(run, hold).await,
+        Bodies::Copied => cleaner.read(run).await,
         Bodies::Left => Ok(run.loose.clone()),
     };
-    let mut ahead = BTreeMap::<SequenceId, (Run, Vec<Row>)>::new();
+    let mut ahead = BTreeMap::<SequenceId, (Run, Result<Vec<Row>, Setback>)>::new();
     // While trims are blocked, all gateways take over, and would then copy the same rows. So this
     // job ends once another gateway has written. The last writer does the next round.
     let seen = || cleaner.observed.lock().works;
@@ -127,28 +148,46 @@ async fn rewrite<P: Wanted>(
         for run in &runs {
             let known = ahead.remove(&run.id()).filter(|(it, _)| it.has_rows_of(run));
             reading.push(match known {
-                Some((_, rows)) => Either::Left(ready(Ok(rows))),
+                Some((_, rows)) => Either::Left(ready(rows)),
                 None => Either::Right(read(run)),
             });
         }
-        let rows = try_join_all(reading).await?;
+        let (all_rows, mut sound, mut rows) = (join_all(reading).await, Vec::new(), Vec::new());
+        for (run, read) in runs.into_iter().zip(all_rows) {
+            match read {
+                Ok(read) => {
+                    sound.push(run);
+                    rows.push(read);
+                }
+                Err(setback) if setback.may_be_of_one() => {
+                    wanted.retain(|(id, _)| *id != run.id());
+                    failed.insert(run.id(), setback);
+                }
+                Err(setback) => return Err(setback),
+            }
+        }
+        let runs = sound;
+        if runs.is_empty() {
+            continue;
+        }
         let is_last = written + runs.iter().map(|it| it.bytes() as u64).sum::<u64>() >= bytes_max;
         let mut next = Vec::new();
         if !is_last && bodies != Bodies::Left {
             next = next_runs(service, &mut left_by(&runs, &wanted), &choose, sizes);
         }
         let rewrites = runs.iter().map(Run::rewrite).collect();
-        let reading = try_join_all(next.iter().map(&read).collect::<Vec<_>>());
-        let (bytes, next_rows) = tokio::join!(append(cleaner, rewrites, rows, sizes), reading);
+        let reading = join_all(next.iter().map(&read).collect::<Vec<_>>());
+        let appending = append(cleaner, rewrites, rows, bodies, sizes);
+        let (bytes, next_rows) = tokio::join!(appending, reading);
         let bytes = bytes?;
         written += bytes;
         known += 1;
         if purpose == Purpose::Freeing {
             cleaner.totals.lock().copied_bytes += bytes;
         }
-        ahead = next.into_iter().zip(next_rows?).map(|it| (it.0.id(), it)).collect();
+        ahead = next.into_iter().zip(next_rows).map(|it| (it.0.id(), it)).collect();
     }
-    Ok(())
+    Ok(failed)
 }
 
 /// The places that are still `wanted` once the `runs` are rewritten.
@@ -166,6 +205,7 @@ async fn append(
     cleaner: &Cleaner,
     rewrites: Vec<Rewrite>,
     rows: Vec<Vec<Row>>,
+    bodies: Bodies,
     sizes: Sizes,
 ) -> Result<u64, Setback> {
     let name = cleaner.name;
@@ -173,7 +213,14 @@ async fn append(
     let encoding = machine::blocking(move || {
         let mut draft = Draft::default();
         for (rewrite, rows) in rewrites.into_iter().zip(rows) {
-            draft.add(rewrite, &rows, sizes.block());
+            match bodies {
+                // A block that points before the hold must not reach across it, or it stops it.
+                Bodies::CopiedFrom(hold) if rows.iter().any(|it| it.pointer().is_some()) => {
+                    let groups = rows.chunk_by(|a, b| (a.at < hold) == (b.at < hold));
+                    draft.add_groups(rewrite, groups, sizes.block());
+                }
+                _ => draft.add(rewrite, &rows, sizes.block()),
+            }
         }
         (draft.bytes(), draft.encode(name))
     });

@@ -16,14 +16,16 @@ mod pace;
 mod plan;
 mod purging;
 mod runs;
+mod set_aside;
 mod sizes;
 mod survey;
 mod throttle;
 mod troubles;
+mod unreadable;
 mod waits;
 mod worker;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,6 +38,7 @@ use loglog_client::{
     AppendError, Client, Entry, Error, HeldCursor, Holds, Length, Offset, SpaceReport, Trouble,
 };
 use loglog_ingress::{Owner, Quota};
+use loglog_proto::archives::ArchiveLimit;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep};
@@ -44,13 +47,17 @@ use self::archive::ArchiveWatch;
 use self::budget::Budget;
 pub use self::budget::Purpose;
 use self::erasing::Erasure;
+pub use self::jobs::set_aside;
 use self::observed::Observed;
 pub(crate) use self::obstacles::PINS;
 pub use self::purging::Shortage;
 pub use self::runs::Run;
+use self::set_aside::SetAside;
 pub use self::sizes::Sizes;
 pub use self::survey::LocalLimits;
 use self::throttle::Throttle;
+pub use self::unreadable::Spot;
+use self::unreadable::{Unfinished, Unreadable};
 use self::waits::Waits;
 pub use self::worker::run;
 use crate::blocks::{
@@ -80,6 +87,9 @@ pub trait Tenant: Send + Sync + 'static {
 
     /// How health names a topic or stream, such as `topic 'orders'`.
     fn describe(&self, topic: u64) -> Option<String>;
+
+    /// How an operator deletes the rows of a sequence before position `end`, as an imperative.
+    fn how_to_give_up(&self, id: SequenceId, end: i64) -> String;
 
     /// The oldest offset that apply reads for the entries from `at` on, if it breaks rule 5.
     fn oldest_read_since(&self, _at: u64) -> Option<u64> {
@@ -115,18 +125,18 @@ pub struct Setback {
     why: String,
     /// Whether it goes away by itself, or health tells it anyway.
     is_passing: bool,
-    /// Whether only a job that reads the archive has failed, so that the others may go on at once.
-    awaits_archive: bool,
+    /// Whether only the job for one sequence has failed, so that the others may go on at once.
+    is_of_one: bool,
 }
 
 impl Setback {
     /// One that somebody has to cure.
     pub fn lasting(why: impl ToString) -> Self {
-        Self { why: why.to_string(), is_passing: false, awaits_archive: false }
+        Self { why: why.to_string(), is_passing: false, is_of_one: false }
     }
 
     pub fn passing(why: impl ToString) -> Self {
-        Self { why: why.to_string(), is_passing: true, awaits_archive: false }
+        Self { why: why.to_string(), is_passing: true, is_of_one: false }
     }
 
     /// For work on another thread. The panic's text is in the log.
@@ -134,8 +144,20 @@ impl Setback {
         Self::lasting("its work has panicked")
     }
 
+    /// Health tells what cannot be read there.
     fn of_archive(why: impl ToString) -> Self {
-        Self { awaits_archive: true, ..Self::passing(why) }
+        Self { is_of_one: true, ..Self::passing(why) }
+    }
+
+    /// Whether the same job may succeed for another sequence.
+    const fn may_be_of_one(&self) -> bool {
+        self.is_of_one || !self.is_passing
+    }
+
+    /// The same, with the name of the topic or stream that cannot be `done`.
+    fn of_job(self, service: &impl Tenant, id: SequenceId, done: &str) -> Self {
+        let name = service.describe(id.topic).unwrap_or_else(|| "some data".to_owned());
+        Self { why: format!("{name} cannot be {done}: {}", self.why), is_of_one: true, ..self }
     }
 
     pub const fn is_passing(&self) -> bool {
@@ -204,10 +226,12 @@ pub struct Report {
     stuck_at: Option<Offset>,
     deleted_bytes: u64,
     budget: Budget,
-    /// While space is short: the topic or stream that takes the most.
+    /// While space is short: the topic or stream that takes the most on the nodes.
     largest: Option<String>,
-    /// A topic or stream that needs bytes which neither the nodes nor the archive have.
-    lost_in_archive: Option<String>,
+    /// An archive that lacks most of the log, so that deleting frees little.
+    lagging_archive: Option<ArchiveLimit>,
+    /// Of a topic or stream that needs bytes which neither the nodes nor the archive have.
+    lost_in_archive: Option<Trouble>,
     /// Whether copying from the log's start is late, so that producers are slowed.
     pub is_behind: bool,
     throttle: Throttle,
@@ -262,6 +286,8 @@ pub struct Cleaner {
     unit: Option<u64>,
     reads: Quota,
     archive: ArchiveWatch,
+    unreadable: Unreadable,
+    set_aside: SetAside,
     erasure: Erasure,
     /// Wakes the cleaner's reads from the archive while a producer waits or is refused.
     is_pressed: Notify,
@@ -297,6 +323,8 @@ impl Cleaner {
             unit,
             reads: Quota::new(READS_MAX),
             archive: ArchiveWatch::default(),
+            unreadable: Unreadable::default(),
+            set_aside: SetAside::default(),
             erasure: Erasure::default(),
             is_pressed: Notify::new(),
             own_work_end: Mutex::default(),
@@ -343,15 +371,50 @@ impl Cleaner {
         }
     }
 
-    /// Live bytes before this offset are lost: neither the nodes nor the archive have them. It is 0
-    /// until the archive is listed.
-    pub fn archive_start(&self) -> Offset {
-        Offset::new(self.archive.start())
+    /// Ends once health knows whether live data lies in the archive alone, and what that has.
+    pub async fn first_look(&self) {
+        while self.log.has_archive() && !self.archive.has_looked() {
+            sleep(ROOM_POLL).await;
+        }
     }
 
-    /// A read has failed that may have needed the archive, so that is listed again.
-    pub fn doubt_archive(&self) {
-        self.archive.doubt();
+    /// The sequences that merging and compaction pass over for now: see [`set_aside`].
+    pub fn ids_set_aside(&self) -> BTreeSet<SequenceId> {
+        self.set_aside.ids()
+    }
+
+    /// Runs `reading`, which needs `spot`. If that lies in the archive and the read fails or is
+    /// given up, the cleaner finds out why, and health tells it.
+    pub async fn watch_read<T, E>(
+        &self,
+        spot: Option<Spot>,
+        reading: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
+        let mut unfinished = Unfinished { cleaner: self, spot };
+        let read = reading.await;
+        unfinished.spot = None;
+        read.inspect_err(|_| self.note_failed_read(spot))
+    }
+
+    /// As [`load_bodies`], and [watched](Self::watch_read).
+    pub async fn load_bodies(
+        &self,
+        reads: (&Quota, Owner),
+        mut rows: Vec<&mut Row>,
+    ) -> Result<(), ReadError> {
+        let first = |rows: &[&mut Row]| Spot::of_rows(rows.iter().map(|it| &**it));
+        let mut unfinished = Unfinished { cleaner: self, spot: first(&rows) };
+        let all = rows.iter_mut().map(|it| &mut **it).collect();
+        let loaded = load_bodies(&self.log, reads, all, self.is_sound).await;
+        unfinished.spot = None;
+        loaded.inspect_err(|_| self.note_failed_read(first(&rows)))
+    }
+
+    fn note_failed_read(&self, spot: Option<Spot>) {
+        if let Some(spot) = spot.filter(|it| self.needs_archive(it.offset())) {
+            self.archive.doubt();
+            self.unreadable.hint(spot);
+        }
     }
 
     /// A read from the archive is slow, so the cleaner finds out whether its store still answers.
@@ -456,12 +519,7 @@ impl Cleaner {
 
     /// The rows of `run` that are not deleted, with all bodies inline and checked.
     pub async fn read(&self, run: &Run) -> Result<Vec<Row>, Setback> {
-        self.read_from(run, 0).await
-    }
-
-    /// The same, but a block whose rows are all older than offset `from` goes on pointing at them.
-    async fn read_from(&self, run: &Run, from: u64) -> Result<Vec<Row>, Setback> {
-        let reading = self.read_rows(run, from);
+        let reading = self.read_from(run, 0);
         if !self.needs_archive(run.oldest()) {
             return reading.await;
         }
@@ -471,27 +529,24 @@ impl Cleaner {
                 self.is_pressed.notified().await;
             }
         };
-        let read = tokio::select! {
+        tokio::select! {
             biased;
             () = pressed => Err(Setback::of_archive("the archive does not answer")),
-            read = reading => read.map_err(|it| Setback { awaits_archive: it.is_passing, ..it }),
-        };
-        read.inspect_err(|_| self.doubt_archive())
+            read = reading => read.map_err(Setback::of_archive),
+        }
     }
 
-    async fn read_rows(&self, run: &Run, from: u64) -> Result<Vec<Row>, Setback> {
-        let left = run.blocks.iter().take_while(|it| it.summary.last_at < from).last();
-        let is_wanted = |row: &&mut Row| left.is_none_or(|it| it.summary.last < row.last);
+    /// The same, but the rows whose bodies lie before offset `from` go on pointing at them.
+    async fn read_from(&self, run: &Run, from: u64) -> Result<Vec<Row>, Setback> {
         let reading = run.blocks.iter().map(|block| async {
             let _permit = self.reads.take(Owner::SERVER, 1).await;
-            read_block(&self.log, block).await
+            self.watch_read(Some(Spot::of_block(block)), read_block(&self.log, block)).await
         });
         let (mut rows, start) = (try_join_all(reading).await?.concat(), run.range().start);
         rows.extend(run.loose.iter().cloned());
         rows.retain(|row| row.last >= start);
-        let reads = (&self.reads, Owner::SERVER);
-        load_bodies(&self.log, reads, rows.iter_mut().filter(is_wanted).collect(), self.is_sound)
-            .await?;
+        let wanted = rows.iter_mut().filter(|row| row.at >= from).collect();
+        self.load_bodies((&self.reads, Owner::SERVER), wanted).await?;
         Ok(rows)
     }
 

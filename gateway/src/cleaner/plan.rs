@@ -98,6 +98,8 @@ pub(super) struct Facts {
     /// far beyond its limit.
     pub(super) last_segment_end: Offset,
     pub(super) archived: Archived,
+    /// Whether the archive may have changed since that listing.
+    pub(super) is_listing_old: bool,
     /// What has died since the checkpoint, if an archive may keep it until the next one.
     pub(super) deleted_bytes: u64,
     /// What lies before this offset was appended over a day ago.
@@ -136,6 +138,10 @@ pub(super) struct Plan {
     pub(super) share: Option<f64>,
     /// Whether any piece behind the hold may leave the nodes.
     pub(super) uses_archive: bool,
+    /// Where those end that need no packing.
+    pub(super) leaving_end: Offset,
+    /// Where the first of them begins, if the hold passes it.
+    pub(super) first_given_up: Option<Offset>,
     /// The extents of those that only lack the check of the archive's copy, oldest first.
     pub(super) unchecked: Vec<Range<Offset>>,
     /// Whether copying the live bytes would free enough.
@@ -188,7 +194,9 @@ impl Facts {
         pieces.sort_by_key(|it| it.extent.start);
         let budget = Budget::of(holds, &held.name, *sizes, self.checkpoint_bytes());
         self.choose_leaving(&mut pieces, budget);
-        let uses_archive = pieces.iter().any(Piece::is_leaving);
+        let first_leaving = pieces.iter().find(|it| it.is_leaving()).map(|it| it.extent.start);
+        let packed = pieces.iter().filter(|it| it.is_leaving() && !it.needs_packing);
+        let leaving_end = packed.map(|it| it.extent.end).max().unwrap_or_default();
         let unchecked = self.drop_archived(&mut pieces);
         let oldest = pieces.first().map_or(self.applied, |it| it.extent.start.min(self.applied));
         let hold = oldest.max(held.hold);
@@ -205,7 +213,9 @@ impl Facts {
             all_live,
             dead: (holds.end - holds.start).get().saturating_sub(all_live),
             budget,
-            uses_archive,
+            uses_archive: first_leaving.is_some(),
+            leaving_end,
+            first_given_up: first_leaving.map(|it| it.max(held.hold)).filter(|it| *it < hold),
             unchecked,
             pace: self.pace(all_live, self.capacity(self.free_bytes(all_live, budget), budget)),
             copy_limit: reach.min(holds.end.saturating_back(Length::new(sizes.margin()))),
@@ -362,7 +372,9 @@ impl Facts {
         // Otherwise the services' checkpoints would cause each other.
         let since = self.holds.end.get().saturating_sub(at.get());
         let distance = since.saturating_sub(saved.checkpoint_bytes_since).max(self.deleted_bytes);
-        let is_needed = replay_from < plan.copies.before.max(self.wished.checkpoint);
+        // A replay that begins before the hold would need the archive.
+        let is_needed =
+            replay_from < plan.copies.before.max(self.wished.checkpoint).max(self.held.hold);
         let is_due =
             is_needed || distance >= self.sizes.checkpoint_distance(plan.pace.thinned(bytes));
         // A checkpoint far ahead of the hold frees nothing, and takes the room that copies need.
@@ -376,13 +388,14 @@ impl Facts {
     fn hold_to_save(&self, plan: &Plan) -> Option<HeldCursor> {
         let Self { sizes, holds, held, .. } = self;
         let cursor = self.saved.map_or(held.cursor, |it| it.checkpoint.first);
-        let mut new = HeldCursor::new(&held.name, plan.hold, cursor, plan.live);
+        let hold = plan.first_given_up.filter(|_| self.is_listing_old).unwrap_or(plan.hold);
+        let mut new = HeldCursor::new(&held.name, hold, cursor, plan.live);
         if holds.level >= CLAIMS {
             new.reserve_bytes = sizes.reserve(self.checkpoint_bytes());
             new.moved_bytes = self.moved_bytes;
         }
         let tolerance = plan.pace.tolerance(plan.all_live).min(plan.live / 8).max(sizes.step());
-        let moved = (plan.hold - held.hold).get();
+        let moved = (hold - held.hold).get();
         let is_due = cursor > held.cursor
             || moved > sizes.step()
             || (moved > 0 && (self.is_hold_old || self.wished.checkpoint > Offset::ZERO))

@@ -150,6 +150,8 @@ async fn trim_reach(
         return Ok(holds.start..holds.start);
     }
     let end = first_abandoned_hold(cleaner, &holds, report.sizes).await?.unwrap_or(holds.end);
+    // Not even the nodes' retention passes what an archive lacks.
+    let end = holds.archive_limit.as_ref().map_or(end, |it| it.offset.min(end));
     cleaner.progress.reach(holds.end).await?;
     let seen = cleaner.observed.lock().owners.clone();
     Ok(trimmer.look_ahead(&cleaner.log, cleaner.name, &holds, end, &seen).await?)

@@ -57,14 +57,21 @@ impl Run {
         }
     }
 
-    /// Also takes the small block before position `first`, so that it does not stay small.
-    fn with_small_neighbour(mut self, sequence: &Sequence, sizes: Sizes) -> Option<Self> {
+    /// Also takes the small block before position `first`, so that it does not stay small. One that
+    /// needs the log before the `hold` has left the nodes, and a new block begins behind it.
+    fn with_small_neighbour(
+        mut self,
+        sequence: &Sequence,
+        hold: u64,
+        sizes: Sizes,
+    ) -> Option<Self> {
         let first = self
             .blocks
             .first()
             .map(|it| it.summary.last)
             .or(self.loose.first().map(|it| it.last))?;
-        let before = sequence.blocks_before(first).next_back().filter(|it| is_small(it, sizes));
+        let before = sequence.blocks_before(first).next_back();
+        let before = before.filter(|it| is_small(it, sizes) && it.extent().start >= hold);
         if let Some(block) = before.filter(|it| self.takes(it.weight(), sizes)) {
             self.blocks.insert(0, block.clone());
         }
@@ -86,20 +93,22 @@ impl Run {
         (run.bytes > 0).then_some(run)
     }
 
-    /// The rows from position `from` on that need the log before `offset`.
+    /// The rows from position `from` on that need the log before the end of `old`. It has no block
+    /// that lies before the start of `old`, which is the hold.
     pub(super) fn older_than(
         id: SequenceId,
         sequence: &Sequence,
-        (from, offset): (i64, u64),
+        from: i64,
+        old: Range<u64>,
         sizes: Sizes,
     ) -> Option<Self> {
-        let (mut run, is_old) =
-            (Self::empty(id, sequence), |it: &Block| it.extent().start < offset);
+        let (mut run, Range { start: hold, end: offset }) = (Self::empty(id, sequence), old);
+        let is_old = |it: &Block| it.extent().start < offset;
         match sequence.blocks(from).next() {
             Some(first) if is_old(first) => {
-                let wanted =
-                    sequence.blocks(from).take_while(|it| is_old(it) || is_small(it, sizes));
-                run.add_blocks(wanted, sizes);
+                let is_wanted =
+                    |it: &&Block| it.place().end > hold && (is_old(it) || is_small(it, sizes));
+                run.add_blocks(sequence.blocks(from).take_while(is_wanted), sizes);
             }
             Some(_) => return None,
             None => {
@@ -108,7 +117,7 @@ impl Run {
                 run.add_loose(sequence.loose(0).take_while(|row| row.last <= last), sizes);
             }
         }
-        run.with_small_neighbour(sequence, sizes)
+        run.with_small_neighbour(sequence, hold, sizes)
     }
 
     /// The small blocks from position `from` on, if there are several.

@@ -3,7 +3,7 @@
 //! Apply waits meanwhile. So it takes a time that grows with the sequences, and not with the
 //! blocks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use loglog_client::Offset;
@@ -53,6 +53,8 @@ pub(super) struct Scope<'a> {
     pub(super) archivable: &'a BTreeMap<u64, LocalLimits>,
     /// The search for small blocks goes on here.
     pub(super) small_from: Place,
+    /// The sequences that this search passes over.
+    pub(super) set_aside: &'a BTreeSet<SequenceId>,
 }
 
 impl Scope<'_> {
@@ -160,9 +162,10 @@ impl Survey {
     }
 
     /// Searches the next part of the directory. It stays at the first run until that is merged.
-    fn find_small(&mut self, sequences: &Sequences, Scope { sizes, small_from, .. }: &Scope) {
-        let mut left = BLOCKS_MAX;
-        'search: for (id, sequence) in sequences.iter_from(small_from.0) {
+    fn find_small(&mut self, sequences: &Sequences, scope: &Scope) {
+        let (Scope { sizes, small_from, set_aside, .. }, mut left) = (scope, BLOCKS_MAX);
+        let wanted = sequences.iter_from(small_from.0).filter(|(id, _)| !set_aside.contains(id));
+        'search: for (id, sequence) in wanted {
             let (mut first, mut count) = (0, 0);
             for block in sequence.blocks(if id == small_from.0 { small_from.1 } else { 0 }) {
                 count = if block.weight() < sizes.small_block() { count + 1 } else { 0 };
@@ -179,16 +182,16 @@ impl Survey {
     }
 }
 
-/// A topic that needs a byte in one of the `ranges`.
-pub(super) fn topic_in(sequences: &Sequences, ranges: &[Range<u64>]) -> Option<u64> {
-    ranges.iter().find_map(|range| sequences.find_in(range, BLOCKS_MAX)).map(|id| id.topic)
+/// A sequence that needs a byte in one of the `ranges`, and the position behind those rows.
+pub(super) fn loser_of(sequences: &Sequences, ranges: &[Range<u64>]) -> Option<Place> {
+    ranges.iter().find_map(|range| sequences.find_in(range, BLOCKS_MAX))
 }
 
-/// The topic with the most live bytes.
-pub(super) fn largest_topic(sequences: &Sequences) -> Option<u64> {
+/// The topic with the most live bytes that the nodes keep for a service with this `hold`.
+pub(super) fn largest_topic(sequences: &Sequences, hold: Offset) -> Option<u64> {
     let mut bytes = BTreeMap::<u64, u64>::new();
     for (id, sequence) in sequences.iter() {
-        *bytes.entry(id.topic).or_default() += sequence.body_bytes();
+        *bytes.entry(id.topic).or_default() += sequence.bytes_from(hold.get());
     }
     bytes.into_iter().max_by_key(|(_, bytes)| *bytes).map(|(topic, _)| topic)
 }

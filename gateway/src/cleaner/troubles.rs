@@ -1,8 +1,10 @@
 //! What an operator must know of the nodes' space, the cleaner and the archive.
 
-use loglog_client::Trouble;
+use loglog_client::{Holds, Trouble};
+use loglog_proto::archives::{self, ArchiveLimit};
 
-use super::{Cleaner, REFUSED, Report, Room};
+use super::obstacles::NOT_FREED;
+use super::{Cleaner, REFUSED, Report, Room, Setback, Sizes};
 
 const MAKE_ROOM: &str = "add space, or remove what `loglog status` names as an obstacle. Otherwise \
     lower the retention or min.compaction.lag.ms of topics, or delete topics or streams with --purge";
@@ -15,32 +17,59 @@ impl Cleaner {
             let problem = "the gateways still copy their data into the log";
             Trouble::warning("switch_copying", self.name, problem, "keep their folders")
         });
+        let awaits_archive = report.lagging_archive.is_some() && report.is_short;
         let own = [
             self.lack_of_space(&report),
-            self.waiting(),
+            self.waiting().filter(|_| !awaits_archive),
             self.cost(&report),
-            self.outage(),
-            loss(&report),
+            self.set_aside.lasting().map(|it| self.setback(&it)),
             inheriting,
             self.erasure.trouble(),
         ];
-        own.into_iter().flatten().chain(report.obstacles).collect()
+        let of_archive = self.of_archive(report.lost_in_archive);
+        own.into_iter().flatten().chain(of_archive).chain(report.obstacles).collect()
     }
 
-    fn lack_of_space(&self, Report { largest, is_short, .. }: &Report) -> Option<Trouble> {
-        let subject = largest.as_deref().unwrap_or("disks");
-        let most = largest.as_ref().map(|it| format!(", and {it} takes the most space"));
-        let most = most.unwrap_or_default();
-        if self.room(0) == Room::None {
-            return Some(Trouble::error(
-                "writes_refused",
-                subject,
-                format!("{REFUSED}{most}"),
-                MAKE_ROOM,
-            ));
+    pub(super) fn setback(&self, setback: &Setback) -> Trouble {
+        let cure = "remove the cause, and the cleaner goes on by itself";
+        Trouble::warning("space_not_freed", self.name, format!("{NOT_FREED}: {setback}"), cure)
+    }
+
+    /// `lost` is what the last listing lacks.
+    fn of_archive(&self, lost: Option<Trouble>) -> Vec<Trouble> {
+        if let Some(outage) = self.outage() {
+            return [outage].into_iter().chain(lost).collect();
         }
-        let problem = format!("the nodes' disks fill up, so that producers must soon wait{most}");
-        is_short.then(|| Trouble::warning("space_short", subject, problem, MAKE_ROOM))
+        let mut all = self.unreadable.troubles();
+        if let Some(lost) = lost.filter(|lost| all.iter().all(|it| it.subject != lost.subject)) {
+            all.push(lost);
+        }
+        if self.archive.has_only_copy() && !self.archive.has_looked() {
+            let problem = "the gateway has not looked yet at the data that only the archive has";
+            let cure = "wait a moment. If this stays, check the archive's store";
+            all.push(Trouble::warning("archive_unchecked", "archive", problem, cure));
+        }
+        all
+    }
+
+    fn lack_of_space(&self, report: &Report) -> Option<Trouble> {
+        let (subject, cause, cure) = match (&report.lagging_archive, &report.largest) {
+            (Some(limit), _) => (
+                "archive",
+                format!(". Deleting data frees little, since {limit}"),
+                archives::cure(&limit.position),
+            ),
+            (None, Some(name)) => {
+                (&**name, format!(", and {name} takes the most space"), MAKE_ROOM.to_owned())
+            }
+            (None, None) => ("disks", String::new(), MAKE_ROOM.to_owned()),
+        };
+        if self.room(0) == Room::None {
+            let problem = format!("{REFUSED}{cause}");
+            return Some(Trouble::error("writes_refused", subject, problem, cure));
+        }
+        let problem = format!("the nodes' disks fill up, so that producers must soon wait{cause}");
+        report.is_short.then(|| Trouble::warning("space_short", subject, problem, cure))
     }
 
     fn cost(&self, report: &Report) -> Option<Trouble> {
@@ -81,14 +110,25 @@ impl Cleaner {
     }
 }
 
-fn loss(report: &Report) -> Option<Trouble> {
-    let name = report.lost_in_archive.as_deref()?;
-    Some(Trouble::error(
+/// The archive's limit, if it keeps over half of the log on the nodes. An archiver that works stays
+/// within the last two segments.
+pub(super) fn lagging_archive(holds: &Holds, sizes: Sizes) -> Option<ArchiveLimit> {
+    let lags = |limit: &ArchiveLimit| {
+        let lacked = holds.end.get().saturating_sub(limit.offset.get());
+        lacked > ((holds.end - holds.start).get() / 2).max(2 * sizes.segment())
+    };
+    holds.archive_limit.clone().filter(lags)
+}
+
+/// For the topic or stream with this `name`. `detail` is empty, or begins with a colon.
+pub(super) fn loss(name: &str, detail: &str, giving_up: &str) -> Trouble {
+    Trouble::error(
         "archived_data_lost",
         name,
-        format!("the archive has lost data of {name} that the nodes no longer have"),
-        "put its objects back from a copy or from the bucket's old versions, and check the \
-         bucket's lifecycle rules. To give the data up instead, delete it with --purge or \
-         lower its retention",
-    ))
+        format!("the archive has lost data of {name} that the nodes no longer have{detail}"),
+        format!(
+            "put its objects back from a copy or from the bucket's old versions, and check the \
+             bucket's lifecycle rules. To give the data up instead, {giving_up}"
+        ),
+    )
 }

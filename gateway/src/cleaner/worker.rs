@@ -13,11 +13,13 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::archive::Needs;
 use super::idle::Idle;
-use super::obstacles::{NOT_FREED, Obstacles, is_stuck};
+use super::obstacles::{Obstacles, is_stuck};
 use super::plan::{Facts, Plan, Saved, Wished, plan};
 use super::sizes::Sizes;
 use super::survey::{self, Place, Scope, Survey};
-use super::{Cleaner, Purpose, Report, Setback, Tenant, Wish, erasing, jobs, purging};
+use super::{
+    Cleaner, Purpose, Report, Setback, Tenant, Wish, erasing, jobs, purging, troubles, unreadable,
+};
 
 /// Between two rounds, unless the log grows by [`Sizes::step`] before.
 const REST: Duration = Duration::from_secs(1);
@@ -66,8 +68,8 @@ struct Look {
     facts: Facts,
     survey: Survey,
     plan: Plan,
-    /// A topic that needs bytes which the archive has lost.
-    lost_in_archive: Option<u64>,
+    /// A sequence that needs bytes which the archive has lost, and the end of those rows.
+    lost_in_archive: Option<Place>,
 }
 
 /// Cleans for ever. Each new trouble goes to `tell`.
@@ -75,6 +77,7 @@ pub async fn run<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> Infa
     let cleaner = service.cleaner();
     tokio::select! {
         never = cleaner.archive.run(&cleaner.log) => never,
+        never = Box::pin(unreadable::run(&*service)) => never,
         never = erasing::run(&service) => never,
         never = purging::look_ahead(cleaner) => never,
         never = run_rounds(Arc::clone(&service), tell) => never,
@@ -112,15 +115,8 @@ async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> I
             wishes.for_each(|wish| drop(wish.answer.send(Err(trouble.clone()))));
             let report = &mut *cleaner.report.lock();
             if !trouble.is_passing {
-                let problem = format!("{NOT_FREED}: {trouble}");
                 report.obstacles.retain(|it| it.code != "space_not_freed");
-                let cure = "remove the cause, and the cleaner goes on by itself";
-                report.obstacles.push(Trouble::warning(
-                    "space_not_freed",
-                    cleaner.name,
-                    problem,
-                    cure,
-                ));
+                report.obstacles.push(cleaner.setback(trouble));
             }
         }
         let trouble = Trouble::sentence(&cleaner.troubles());
@@ -139,7 +135,7 @@ async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> I
         match outcome {
             Ok(true) => {}
             Ok(false) => drop(timeout(REST, resting).await),
-            Err(setback) if setback.awaits_archive => drop(timeout(REST, resting).await),
+            Err(setback) if setback.is_of_one => drop(timeout(REST, resting).await),
             Err(_) => sleep(REST).await,
         }
     }
@@ -175,7 +171,7 @@ impl<S: Tenant> Worker<S> {
         let service = Arc::clone(&self.service);
         let cleaner = service.cleaner();
         let Some(look) = self.look().await? else { return cleaner.hold_all().await.map(|()| true) };
-        let Look { facts: Facts { holds, held, sizes, .. }, survey, plan, .. } = &look;
+        let Look { facts: Facts { holds, sizes, .. }, survey, plan, .. } = &look;
         self.obstacles.watch(holds, plan);
         self.answer_wishes(&look)?;
 
@@ -219,6 +215,7 @@ impl<S: Tenant> Worker<S> {
             saved.and(trimmed.map_err(Setback::from))
         };
         let writing = async {
+            let mut copied = Ok(());
             jobs::gather(&*service, &survey.loose, *sizes).await?;
             if plan.writes_checkpoint {
                 self.checkpoint = Some((service.write_checkpoint().await?, 0));
@@ -226,7 +223,10 @@ impl<S: Tenant> Worker<S> {
             }
             if copies {
                 self.copied_at = Some(Instant::now());
-                jobs::copy(&*service, plan, held.hold, *sizes).await?;
+                match jobs::copy(&*service, plan, *sizes).await {
+                    Err(setback) if setback.is_of_one => copied = Err(setback),
+                    other => other?,
+                }
             }
             if let Some(idle) = idle {
                 self.idle.carry(cleaner, idle, &look.facts).await?;
@@ -237,7 +237,7 @@ impl<S: Tenant> Worker<S> {
             if merges {
                 jobs::merge(&*service, &survey.small, *sizes).await?;
             }
-            Ok::<_, Setback>(())
+            copied
         };
         let (trimmed, written) = tokio::join!(freeing, writing);
         let has_trimmed = trimmed.and_then(|has_trimmed| written.map(|()| has_trimmed))?;
@@ -263,12 +263,14 @@ impl<S: Tenant> Worker<S> {
 
         let (sizes, archivable) = (Sizes::of(&holds, cleaner.unit), &service.archivable());
         let (applied, missing) = (cleaner.progress.applied(), cleaner.archive.missing());
-        let scope = Scope { sizes, hold: held.hold, archivable, small_from: self.small_from };
+        let (small_from, set_aside) = (self.small_from, &cleaner.set_aside.ids());
+        let scope = Scope { sizes, hold: held.hold, archivable, small_from, set_aside };
         let (mut survey, lost_in_archive) =
-            service.sequences(|it| (Survey::of(it, &scope), survey::topic_in(it, &missing)));
+            service.sequences(|it| (Survey::of(it, &scope), survey::loser_of(it, &missing)));
         self.small_from = survey.small_from;
         let alone = survey.oldest.map(|(oldest, _)| oldest.get()..holds.start.get());
-        let awaits_retention = holds.retention_start > held.hold && !archivable.is_empty();
+        // Asked first, so that a listing between the two questions errs on the safe side.
+        let is_listing_old = cleaner.archive.is_listing_old();
         let archived = cleaner.archive.known(self.cleans());
         let deleted_bytes = self.deleted_since_checkpoint(survey.deleted_bytes);
         let saved = self.saved();
@@ -284,6 +286,7 @@ impl<S: Tenant> Worker<S> {
             moved_bytes: survey.moved_bytes,
             last_segment_end: last.unwrap_or_default(),
             archived,
+            is_listing_old,
             deleted_bytes,
             day_ago: self.day_ago(&holds).await,
             wished: self.wished(),
@@ -294,7 +297,9 @@ impl<S: Tenant> Worker<S> {
         cleaner.archive.want(Needs {
             alone: alone.filter(|it| !it.is_empty()),
             hold: facts.held.hold.get(),
-            waits: awaits_retention || plan.uses_archive,
+            awaited_end: plan.leaving_end.get(),
+            gives_up: plan.first_given_up.is_some(),
+            has_loss: lost_in_archive.is_some(),
             is_pressed: plan.uses_archive && plan.share.is_some(),
             unchecked: plan.unchecked.clone(),
         });
@@ -398,7 +403,8 @@ impl<S: Tenant> Worker<S> {
     fn publish(&mut self, Look { facts, survey, plan, lost_in_archive }: &Look) -> Report {
         let (Facts { holds, held, sizes, .. }, service) = (facts, &self.service);
         let (budget, cleaner) = (plan.budget, service.cleaner());
-        let is_hindered = !cleaner.report.lock().obstacles.is_empty();
+        let lagging_archive = troubles::lagging_archive(holds, *sizes);
+        let is_hindered = lagging_archive.is_some() || !cleaner.report.lock().obstacles.is_empty();
         // The cleaner lets dead bytes take most of the disks, since that saves copies.
         let is_short = budget.is_low(holds.end)
             && (budget.is_low_with(plan.all_live)
@@ -410,9 +416,12 @@ impl<S: Tenant> Worker<S> {
             others.fold(facts.saved.map_or(held.hold, |it| it.replay_from), Offset::min)
         });
         let is_largest = is_short && plan.live >= plan.all_live / 2;
-        let largest = is_largest.then(|| service.sequences(survey::largest_topic)).flatten();
-        let [largest, lost_in_archive] =
-            [largest, *lost_in_archive].map(|topic| service.describe(topic?));
+        let largest =
+            is_largest.then(|| service.sequences(|it| survey::largest_topic(it, plan.hold)));
+        let largest = largest.flatten().and_then(|topic| service.describe(topic));
+        let lost_in_archive = lost_in_archive.and_then(|(id, end)| {
+            Some(troubles::loss(&service.describe(id.topic)?, "", &service.how_to_give_up(id, end)))
+        });
         let has_copied =
             self.copied_at.is_some_and(|at| at.elapsed() < sizes.scaled(COST_TOLD_FOR));
         let produced = cleaner.observed.lock().produced_bytes;
@@ -438,6 +447,7 @@ impl<S: Tenant> Worker<S> {
             deleted_bytes: survey.deleted_bytes,
             budget,
             largest,
+            lagging_archive,
             lost_in_archive,
             is_behind: report.throttle.is_active(),
             throttle: report.throttle,

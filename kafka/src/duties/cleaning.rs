@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use loglog_client::checkpoint::Checkpoint;
-use loglog_gateway::blocks::Sequences;
+use loglog_gateway::blocks::{SequenceId, Sequences};
 use loglog_gateway::cleaner::{Cleaner, LocalLimits, Purpose, Report, Setback, Tenant};
 
 use crate::duties::compaction::Compactor;
@@ -66,6 +66,14 @@ impl Tenant for Gateway {
         self.replica().state.topics.describe(topic)
     }
 
+    fn how_to_give_up(&self, id: SequenceId, end: i64) -> String {
+        format!(
+            "delete all records of its partition {} before offset {end} with kafka-delete-records, \
+             or the topic with --purge",
+            id.index
+        )
+    }
+
     fn has_unfinished_erasure(&self) -> bool {
         self.store.has_unfinished_erasure()
     }
@@ -79,6 +87,7 @@ impl Tenant for Gateway {
     }
 
     fn has_work(&self, jobs: &mut Jobs, report: &Report) -> bool {
+        jobs.compactor.pass_over(self.cleaner.ids_set_aside());
         inherit::next(self).is_some()
             || self.must_announce_archive(report)
             || (self.cleaner.may_write(Purpose::Tidying)

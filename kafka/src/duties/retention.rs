@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use loglog_client::Length;
 use loglog_gateway::blocks::{Block, Row, Sequence, read_block};
+use loglog_gateway::cleaner::Spot;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::duties::{forgetting, purging, readings};
@@ -97,8 +98,8 @@ pub(crate) async fn forget(gateway: &Gateway) -> Verdict {
     }
 }
 
-/// Hides the records that lie before the start of the log and its archive. Only a released hold or
-/// a shortened archive leaves such records. The inner error means that the archive is missing.
+/// Hides the records that lie before the start of a log without an archive. Only a released hold
+/// leaves such records. The inner error means that the archive is missing.
 pub(crate) async fn follow_trims(
     gateway: &Arc<Gateway>,
     known: &mut Known,
@@ -106,18 +107,14 @@ pub(crate) async fn follow_trims(
     if !gateway.replica().has_switched() || v1::inherit::next(gateway).is_some() {
         return v1::retention::follow_trims(gateway, &mut known.before_switch).await.map(Ok);
     }
-    let start = match gateway.log.has_archive() {
-        true => gateway.cleaner.archive_start(),
-        false => gateway.log.known_ends().await.map_err(|_| timed_out())?.start,
-    };
-    // An archive's loss may be mended, and must hide no row that the nodes have.
+    if gateway.log.has_archive() {
+        // What an archive lacks may come back, and a consumer that was moved past it never would.
+        gateway.replica().set_floors(Vec::new());
+        return Ok(Ok(()));
+    }
+    let start = gateway.log.known_ends().await.map_err(|_| timed_out())?.start;
     let lost_in = |Replica { state, .. }: &Replica| -> Vec<_> {
-        let first_rows =
-            |(id, it): (_, &Sequence)| Some((id, it.end_of_first_rows_before(start.get())?));
-        match gateway.log.has_archive() {
-            true => state.sequences.iter().filter_map(first_rows).collect(),
-            false => state.sequences.ends_of_rows_before(start.get()).into_iter().collect(),
-        }
+        state.sequences.ends_of_rows_before(start.get()).into_iter().collect()
     };
     // Rule 5: the copies that have made way for that start lie far behind it. A follower may trim
     // before it has them, so only the leader's end proves that the state knows them.
@@ -129,7 +126,7 @@ pub(crate) async fn follow_trims(
     let lost = if is_in_doubt { lost_in(&replica) } else { Vec::new() };
     // Nobody reads a deleted topic, and only a gateway that runs can purge it.
     let is_missed = lost.iter().any(|(id, _)| replica.state.topics.name_of(id.topic).is_some());
-    if is_missed && !gateway.log.has_archive() && replica.state.cleaning.uses_archive() {
+    if is_missed && replica.state.cleaning.uses_archive() {
         return Ok(Err(GatewayError::NeedsArchive { start }));
     }
     replica.set_floors(lost);
@@ -209,13 +206,14 @@ pub(crate) async fn enforce_limits(gateway: &Arc<Gateway>, searched: &mut Search
 
 /// No rows if the block cannot be read, and `None` if the archive may have it later.
 async fn rows_of(gateway: &Gateway, block: &Block) -> Option<Vec<Row>> {
-    let (cleaner, reading) = (&gateway.cleaner, read_block(&gateway.log, block));
+    let cleaner = &gateway.cleaner;
+    let reading = cleaner.watch_read(Some(Spot::of_block(block)), read_block(&gateway.log, block));
     if cleaner.is_out_of_reach(block.offset) {
         return None;
     }
     let read = match cleaner.needs_archive(block.offset) {
         true => {
-            timeout(ARCHIVE_WAIT, reading).await.inspect_err(|_| cleaner.doubt_archive()).ok()?
+            timeout(ARCHIVE_WAIT, reading).await.inspect_err(|_| cleaner.probe_archive()).ok()?
         }
         false => reading.await,
     };

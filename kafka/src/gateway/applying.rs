@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use loglog_client::follower::LastEntry;
+use loglog_gateway::cleaner::KAFKA;
 use loglog_proto::marks::millis;
 
 use super::Gateway;
@@ -15,7 +16,7 @@ use crate::store::replica::Content;
 
 impl Gateway {
     pub(super) async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
-        let mut follower = self.progress.follower();
+        let mut follower = self.progress.follower(KAFKA);
         loop {
             let entries = follower.next().await?;
             #[cfg(test)]

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use loglog_gateway::blocks::{
-    Block, Bodies, ReadError, Row, load_bodies, read_bodies, read_joined,
-};
+use loglog_gateway::blocks::{Block, Bodies, ReadError, Row, read_bodies, read_joined};
+use loglog_gateway::cleaner::Spot;
 use loglog_ingress::Owner;
 use loglog_platform::machine;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -42,12 +41,7 @@ pub(crate) async fn load(asker: Asker<'_>, mut rows: Vec<&mut Row>) -> Verdict {
     rows.iter_mut().for_each(|row| asker.gateway.recent.load(row));
     let (gateway, reads) = (asker.gateway, (&asker.service.quotas.reads, asker.owner));
     let oldest = rows.iter().filter_map(|row| row.pointer()).map(|it| it.start).min();
-    within_time(
-        gateway,
-        oldest.unwrap_or(u64::MAX),
-        load_bodies(&gateway.log, reads, rows, is_sound),
-    )
-    .await
+    within_time(gateway, oldest.unwrap_or(u64::MAX), gateway.cleaner.load_bodies(reads, rows)).await
 }
 
 pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row]>> {
@@ -57,7 +51,7 @@ pub(crate) async fn rows_of(asker: Asker<'_>, block: &Block) -> Verdict<Arc<[Row
     if let Some(rows) = gateway.blocks.get(block.offset).or_else(recent) {
         return Ok(rows);
     }
-    within_time(gateway, block.offset, gateway.blocks.rows_of(&gateway.log, reads, block)).await
+    read_block_in_time(gateway, block, gateway.blocks.rows_of(&gateway.log, reads, block)).await
 }
 
 /// The batches of a block, for a consumer of so many `partitions`. `None` if it takes [`load`] to
@@ -84,7 +78,16 @@ pub(crate) async fn bodies_of(
         let _permit = reads.take(asker.owner, 1).await;
         read_bodies(&gateway.log, block).await
     };
-    within_time(gateway, block.offset, reading).await.map(Some)
+    read_block_in_time(gateway, block, reading).await.map(Some)
+}
+
+async fn read_block_in_time<T>(
+    gateway: &Gateway,
+    block: &Block,
+    reading: impl Future<Output = Result<T, ReadError>>,
+) -> Verdict<T> {
+    let watched = gateway.cleaner.watch_read(Some(Spot::of_block(block)), reading);
+    within_time(gateway, block.offset, watched).await
 }
 
 /// Gives up `reading` at the `deadline`, if there is one.
@@ -113,8 +116,8 @@ async fn within_time<T>(
         return Err(Refusal::new(Code::KafkaStorageError, why));
     }
     let read = timeout(LOG_WAIT, reading).await;
-    if !matches!(read, Ok(Ok(_))) && gateway.cleaner.needs_archive(oldest) {
-        gateway.cleaner.doubt_archive();
+    if read.is_err() && gateway.cleaner.needs_archive(oldest) {
+        gateway.cleaner.probe_archive();
     }
     read.map_err(|_| timed_out())?.map_err(|error| Refusal::new(Code::KafkaStorageError, error))
 }

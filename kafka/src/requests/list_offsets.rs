@@ -5,12 +5,16 @@ use std::ops::Range;
 use kafka_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use kafka_protocol::messages::list_offsets_response::*;
 use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
+use loglog_client::Holds;
 use loglog_ingress::permissions::Kind;
 use loglog_ingress::rights::Right;
+use tokio::sync::OnceCell;
+use tokio::time::timeout;
 
 use super::Call;
 use super::fetch::READ_COMMITTED;
 use crate::error::{Code, Refusal, Verdict};
+use crate::gateway::{Gateway, LOG_WAIT, timed_out};
 use crate::limits::BATCH_BYTES_MAX;
 use crate::reads::log_reads::{self, Asker};
 use crate::reads::search::candidate;
@@ -22,7 +26,7 @@ use crate::state::topics::PartitionId;
 const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 const HIGHEST_TIMESTAMP: i64 = -3;
-// The last three are about tiered storage. To clients, all records are local.
+// The last three are about tiered storage. The nodes are local, and the archive is remote.
 const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_TO_UPLOAD: i64 = -6;
@@ -32,14 +36,13 @@ type Found = (i64, i64);
 
 pub(super) async fn list(call: &Call<'_>, request: ListOffsetsRequest) -> ListOffsetsResponse {
     let (fresh, mut topics) = (call.session.gateway.catch_up().await, Vec::new());
+    let (reads_committed, holds) = (request.isolation_level == READ_COMMITTED, OnceCell::new());
     for topic in request.topics {
         let prepared = call.may(Right::Describe, Kind::Topic, &topic.name).and(fresh.clone());
         let mut partitions = Vec::new();
         for wanted in &topic.partitions {
             let found = match prepared.clone() {
-                Ok(()) => {
-                    find(call, &topic.name, wanted, request.isolation_level == READ_COMMITTED).await
-                }
+                Ok(()) => find(call, &topic.name, wanted, reads_committed, &holds).await,
                 Err(refusal) => Err(refusal),
             };
             let (code, (offset, timestamp)) = (call.code(&found), found.unwrap_or((-1, -1)));
@@ -56,18 +59,28 @@ pub(super) async fn list(call: &Call<'_>, request: ListOffsetsRequest) -> ListOf
     message!(ListOffsetsResponse { topics: topics })
 }
 
+/// All partitions of a request share its `holds`.
 async fn find(
     call: &Call<'_>,
     topic: &str,
     wanted: &ListOffsetsPartition,
     reads_committed: bool,
+    holds: &OnceCell<Verdict<Holds>>,
 ) -> Verdict<Found> {
     let (id, bounds) = call.session.gateway.replica().find(topic, wanted.partition_index)?;
     let (asker, offsets) = (call.session.asker(), bounds.start..bounds.end_for(reads_committed));
     match (wanted.timestamp, call.version) {
         (LATEST, _) => Ok((offsets.end, -1)),
-        (EARLIEST, _) | (EARLIEST_LOCAL, 8..) => Ok((offsets.start, -1)),
-        (LATEST_TIERED, 9..) | (EARLIEST_TO_UPLOAD, 11..) => Ok((-1, -1)),
+        (EARLIEST, _) => Ok((offsets.start, -1)),
+        (EARLIEST_LOCAL, 8..) | (LATEST_TIERED, 9..) | (EARLIEST_TO_UPLOAD, 11..) => {
+            let tier = TierOffsets::of(asker.gateway, (topic, id), offsets.start, holds).await?;
+            let offset = match wanted.timestamp {
+                EARLIEST_LOCAL => Some(tier.earliest_local),
+                LATEST_TIERED => tier.latest_tiered,
+                _ => tier.earliest_to_upload,
+            };
+            Ok((offset.unwrap_or(-1), -1))
+        }
         (HIGHEST_TIMESTAMP, _) => find_highest(asker, id, offsets).await,
         (time @ 0.., _) => {
             Ok(find_from(asker, id, offsets, time).await?.map_or((-1, -1), |it| it.first))
@@ -75,6 +88,50 @@ async fn find(
         (other, _) => {
             Err(Refusal::new(Code::UnsupportedVersion, format!("timestamp {other} has no meaning")))
         }
+    }
+}
+
+/// Where a partition lies, as exact as its blocks are.
+struct TierOffsets {
+    /// The nodes have all records from here on.
+    earliest_local: i64,
+    /// The archive has all records up to this one. As in Kafka, only a tiered topic tells it.
+    latest_tiered: Option<i64>,
+    earliest_to_upload: Option<i64>,
+}
+
+impl TierOffsets {
+    /// For a partition that begins at `start`.
+    async fn of(
+        gateway: &Gateway,
+        (topic, id): (&str, PartitionId),
+        start: i64,
+        holds: &OnceCell<Verdict<Holds>>,
+    ) -> Verdict<Self> {
+        if !gateway.log.has_archive() {
+            return Ok(Self {
+                earliest_local: start,
+                latest_tiered: None,
+                earliest_to_upload: None,
+            });
+        }
+        let ask = async || {
+            let answer = timeout(LOG_WAIT, gateway.log.holds()).await;
+            answer.ok().and_then(Result::ok).ok_or_else(timed_out)
+        };
+        let holds = holds.get_or_init(ask).await.as_ref().map_err(Refusal::clone)?;
+        let archived = holds.archive_limit.as_ref().map_or(holds.start, |it| it.offset);
+        let state = &gateway.replica().state;
+        let is_tiered = state.topics.all().get(topic).is_some_and(|it| it.settings.is_tiered());
+        let sequence = state.sequences.get(id);
+        let local = sequence.and_then(|it| it.end_of_rows_needing(holds.start.get()));
+        let tiered = sequence.and_then(|it| it.end_of_rows_appended_before(archived.get()));
+        let tiered_end = tiered.max(local).filter(|_| is_tiered);
+        Ok(Self {
+            earliest_local: local.unwrap_or(start).max(start),
+            latest_tiered: tiered_end.map(|end| end - 1),
+            earliest_to_upload: is_tiered.then(|| tiered_end.unwrap_or(start).max(start)),
+        })
     }
 }
 

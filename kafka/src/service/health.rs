@@ -59,7 +59,12 @@ pub(crate) async fn check(service: &Service, may_know: bool) -> Result<Health, S
 
 pub(crate) async fn report(service: &Service, log: &Client, own: &PartReport) -> Infallible {
     let mut gateway = service.gateway.subscribe();
-    let serves = async move { drop(gateway.wait_for(Option::is_some).await) };
+    let serves = async move {
+        let serving = gateway.wait_for(Option::is_some).await.ok().and_then(|it| it.clone());
+        if let Some(gateway) = serving {
+            gateway.cleaner.first_look().await;
+        }
+    };
     tokio::select! {
         never = reporting::run(log, own, serves, || check(service, false)) => never,
         never = survey::run(service) => never,

@@ -264,3 +264,15 @@ fn a_later_store_is_refused_and_not_replaced() {
     assert!(refusal.to_string().contains("version 5, which a later release has written: use"));
     assert_eq!(refusal.remedy(), Remedy::Operator);
 }
+
+#[test]
+fn an_archiver_takes_only_alive_for_a_heartbeat() {
+    let is_heartbeat = |command: Command| {
+        let (tenure, data) = (Some(Tenure { id: 1, since: 9 }), [bytes::Bytes::from("data")]);
+        loglog_client::checkpoint::is_heartbeat(&command.encode_within(4, tenure, 7, &data))
+    };
+    let time = Some(TimeMark { offset: 5, unix_ms: 6 });
+    assert!(is_heartbeat(Command::Alive { id: 1, address: address(), time }));
+    assert!(!is_heartbeat(Command::Gone { id: 1, alive_at: None }));
+    assert!(!is_heartbeat(create("Alive", 1, "")) && !is_heartbeat(Command::UseArchive));
+}

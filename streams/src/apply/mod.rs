@@ -11,7 +11,7 @@ use redb::{ReadableTable, WriteTransaction};
 
 pub(crate) use self::deletion::{KEEPERS, TRASH};
 use crate::chunks::{Chunk, Head, Switched, piece_id, stream_id};
-use crate::command::{Action, Append, Command, Create, RequestKey, TrashKey};
+use crate::command::{Action, Append, Command, Create, Lookup, RequestKey, TrashKey};
 use crate::error::{Damage, StoreError};
 use crate::fetch::ForkBase;
 use crate::lineages::{self, LINEAGES, Lineage, Lineages};
@@ -71,7 +71,7 @@ pub(crate) struct Located<'a> {
     pub(crate) term: TermTag,
     pub(crate) command: Command,
     pub(crate) data: &'a [u8],
-    /// After the switch apply cannot read, so a fork comes with this.
+    /// After the switch apply cannot read, so a fork without a lookup comes with this.
     pub(crate) fork_base: ForkBase,
 }
 
@@ -99,6 +99,22 @@ pub(crate) fn is_path_reserved<T: ReadableTable<&'static [u8], Checked>>(
     command: &Command,
 ) -> Result<bool, StoreError> {
     command.subject().map_or(Ok(true), |it| Ok(forkers.get(&(deleted.id, it.key()))?.is_some()))
+}
+
+/// Where a fork begins that takes so much `further` of the append at `position`, if that exists.
+fn base_by(
+    lookup: Lookup,
+    source: &Stream,
+    position: u64,
+    further: u64,
+) -> Result<Option<u64>, Rejection> {
+    match source.is_boundary(position) {
+        Some(true) if further == 0 => Ok(Some(position)),
+        _ if position >= source.tail => Ok(None),
+        // It was created after the lookup, so its path had no stream at some time in between.
+        _ if lookup.source != Some(source.id) => Err(Rejection::Missing),
+        _ => Ok(lookup.base.filter(|base| (position..=source.tail).contains(base))),
+    }
 }
 
 impl<'a> Machine<'a> {
@@ -327,9 +343,10 @@ impl<'a> Machine<'a> {
             if !lineages::fits(&source, &found, offset) {
                 return Err(Rejection::Position.into());
             }
-            let base = match self.steps {
-                Some(_) => fork_base.position,
-                None => self.pages.advance(&source, position, fork.further)?,
+            let base = match (command.lookup, &self.steps) {
+                (Some(lookup), _) => base_by(lookup, &source, position, fork.further)?,
+                (None, Some(_)) => fork_base.position,
+                (None, None) => self.pages.advance(&source, position, fork.further)?,
             };
             stream.base = base.ok_or(Rejection::Position)?;
             stream.tail = stream.base;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use loglog_client::{Entry, Error};
 use loglog_gateway::blocks::ReadError;
+use loglog_gateway::cleaner::STREAMS;
 use loglog_ingress::Owner;
 use slog::warn;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -21,7 +22,7 @@ impl Gateway {
     /// Applies the log to the store, for ever.
     pub(crate) async fn follow(self: &Arc<Self>) -> Result<Infallible, GatewayError> {
         let mut end = self.saved();
-        let mut follower = self.progress.follower();
+        let mut follower = self.progress.follower(STREAMS);
         let (mut sync_at, mut has_garbage) = (Instant::now(), true);
         loop {
             let until = if has_garbage { Instant::now() } else { sync_at };
@@ -42,8 +43,8 @@ impl Gateway {
         }
     }
 
-    /// Returns whether the store has garbage left. A fork begins a transaction of its own, since
-    /// its source may have to be read from the log first.
+    /// Returns whether the store has garbage left. A fork from before version 5 begins a
+    /// transaction of its own, since its source may have to be read from the log first.
     async fn apply_all(self: &Arc<Self>, entries: Vec<Entry>) -> Result<bool, GatewayError> {
         let (mut batch, mut fork_base) = (Vec::new(), ForkBase::default());
         for entry in entries {
@@ -55,6 +56,7 @@ impl Gateway {
                     self.uploads.note_piece(command.request);
                 }
                 if let Action::Create(Create { fork: Some(fork), .. }) = &command.action
+                    && command.lookup.is_none()
                     && !(entry.is_service() && SwitchStep::of(&command).is_some())
                 {
                     if !batch.is_empty() {

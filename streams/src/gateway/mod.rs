@@ -77,6 +77,7 @@ pub(crate) fn command(path: &str, action: Action) -> Command {
         action,
         expected: None,
         author: None,
+        lookup: None,
     }
 }
 

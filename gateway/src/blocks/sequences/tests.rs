@@ -72,7 +72,7 @@ fn a_rewrite_replaces_the_blocks_and_loose_rows_of_its_range() {
 }
 
 #[test]
-fn a_block_that_was_copied_ends_the_first_old_rows() {
+fn old_rows_end_behind_the_last_old_block_though_an_earlier_one_was_copied() {
     let mut sequences = with_rows(6);
     for (entry_at, range) in [(100, 0..2), (200, 2..4), (300, 4..6), (900, 2..4)] {
         let rewrite = made(&sequences, range);
@@ -80,8 +80,8 @@ fn a_block_that_was_copied_ends_the_first_old_rows() {
     }
     let sequence = sequences.get(ID).unwrap();
     assert_eq!(sequences.ends_of_rows_before(500)[&ID], 6);
-    assert_eq!(sequence.end_of_first_rows_before(500), Some(2));
-    assert_eq!(sequence.end_of_first_rows_before(50), None);
+    assert_eq!(sequence.end_of_rows_needing(500), Some(6));
+    assert_eq!(sequence.end_of_rows_needing(50), None);
 }
 
 #[test]

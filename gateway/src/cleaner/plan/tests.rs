@@ -334,6 +334,24 @@ fn tier_6_the_hold_passes_only_what_was_checked_in_the_archive() {
 }
 
 #[test]
+fn tier_6_no_hold_that_passes_live_data_is_saved_by_an_old_listing() {
+    let saved = |is_listing_old| {
+        let facts = Facts { archived: listed(0..2000), is_listing_old, ..facts(2000) };
+        plan(&facts, vec![tiered(100..200, false), piece(900..950)]).saves.unwrap().hold.get()
+    };
+    assert_eq!([false, true].map(saved), [900, 100]);
+}
+
+#[test]
+fn a_checkpoint_is_due_at_once_if_a_replay_would_read_before_the_hold() {
+    let writes = |replay_from| {
+        let saved = saved(2000).map(|it| Saved { replay_from: at(replay_from), ..it });
+        plan(&Facts { saved, ..facts(2000).with_hold(500) }, Vec::new()).writes_checkpoint
+    };
+    assert_eq!([499, 500].map(writes), [true, false]);
+}
+
+#[test]
 fn policy_3_producers_are_slowed_while_packing_lags_on_a_filling_disk() {
     let share = |free| {
         let pieces = spread(0..10_000, 10).into_iter();

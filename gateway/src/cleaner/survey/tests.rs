@@ -18,6 +18,7 @@ fn directory(count: i64, partitions: i64, are_small: Range<i64>) -> Sequences {
             base: number,
             last: number,
             length,
+            body_bytes: length,
             last_at,
             bytes_so_far,
             ..Summary::default()
@@ -34,7 +35,8 @@ fn look(sequences: &Sequences, archivable: &[u64], small_from: Place) -> Survey 
     // No block is beyond them, and yet each is compared with them.
     let limits = LocalLimits { is_tiered: true, appended_from: 0, bytes: Some(u64::MAX) };
     let archivable = &archivable.iter().map(|it| (*it, limits)).collect();
-    let scope = Scope { sizes: Sizes::default(), hold: Offset::ZERO, archivable, small_from };
+    let (sizes, set_aside) = (Sizes::default(), &BTreeSet::new());
+    let scope = Scope { sizes, hold: Offset::ZERO, archivable, small_from, set_aside };
     Survey::of(sequences, &scope)
 }
 
@@ -55,7 +57,8 @@ fn blocks_may_leave_beyond_either_local_limit_of_their_own_partition() {
     let leaving = |appended_from, bytes| {
         let archivable = &[(1, LocalLimits { is_tiered: true, appended_from, bytes })].into();
         let (sizes, small_from) = (Sizes::default(), Place::default());
-        let scope = Scope { sizes, hold: Offset::ZERO, archivable, small_from };
+        let set_aside = &BTreeSet::new();
+        let scope = Scope { sizes, hold: Offset::ZERO, archivable, small_from, set_aside };
         let pieces = Survey::of(&sequences, &scope).pieces;
         pieces.iter().take_while(|it| it.stay == Stay::UntilArchived).count()
     };
@@ -76,6 +79,26 @@ fn a_run_of_small_blocks_is_found_although_two_looks_share_it() {
         survey.small.first().map(|it| it.1)
     });
     assert_eq!(found, [None, None, Some(first), Some(first)]);
+}
+
+#[test]
+fn the_largest_topic_is_the_one_with_the_most_bytes_on_the_nodes() {
+    let mut sequences = directory(100, 3, 0..0);
+    let body = crate::blocks::Body::InLog { offset: 100 * MIB, length: 10 << 20 };
+    let (at, bytes_so_far) = (100 * MIB, 10 * MIB);
+    let (timestamp_max, timestamp_peak) = (0, 0);
+    let row = crate::blocks::Row {
+        base: 0,
+        last: 0,
+        at,
+        bytes_so_far,
+        timestamp_max,
+        timestamp_peak,
+        body,
+    };
+    sequences.push(SequenceId { topic: 2, index: 0 }, row);
+    let largest = |hold| largest_topic(&sequences, Offset::new(hold * MIB));
+    assert_eq!([0, 89, 91].map(largest), [Some(1), Some(1), Some(2)]);
 }
 
 #[test]

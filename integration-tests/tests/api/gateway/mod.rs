@@ -11,5 +11,6 @@ mod paths;
 mod restores;
 mod sharing;
 mod stopping;
+mod tier;
 mod topics;
 mod users;

@@ -51,10 +51,7 @@ impl<'a> Daemon<'a> {
             assert_values(&mut client, topic, elements(values));
         }
         for (stream, body) in pairs(&self.stored.expected["streams"]) {
-            let get = || Http::connect(&self.streams).unwrap().ask("GET", stream, "", "").unwrap();
-            // A gateway serves before its archive is open, and asks readers of old data to retry.
-            until(stream, DEADLINE, || get().status != 503);
-            let read = get();
+            let read = Http::connect(&self.streams).unwrap().ask("GET", stream, "", "").unwrap();
             assert!(read.body == body, "{stream}: {}", read.head);
         }
     }

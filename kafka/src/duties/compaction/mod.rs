@@ -5,12 +5,12 @@
 
 mod pass;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use loglog_gateway::blocks::Sequence;
-use loglog_gateway::cleaner::{Purpose, Setback, Sizes};
+use loglog_gateway::cleaner::{Purpose, Setback, Sizes, set_aside};
 use tokio::time::Instant;
 
 use self::pass::Running;
@@ -32,6 +32,7 @@ const RUNS_PER_STEP: usize = 8;
 pub(crate) struct Compactor {
     running: Option<Running>,
     due: VecDeque<PartitionId>,
+    passed_over: BTreeSet<PartitionId>,
     looked: Option<Instant>,
     /// The last pass that this gateway has seen of each partition, and when.
     passes: HashMap<PartitionId, (u64, Option<Instant>)>,
@@ -99,6 +100,12 @@ impl Terms {
 }
 
 impl Compactor {
+    /// These partitions are not due, whatever they have.
+    pub(crate) fn pass_over(&mut self, ids: BTreeSet<PartitionId>) {
+        self.due.retain(|id| !ids.contains(id));
+        self.passed_over = ids;
+    }
+
     pub(crate) fn is_due(&mut self, state: &State, sizes: Sizes, is_short: bool) -> bool {
         if self.looked.is_none_or(|at| at.elapsed() >= LOOK_INTERVAL) {
             self.look(state, sizes, is_short);
@@ -143,14 +150,16 @@ impl Compactor {
                 }
             }
         }
+        due.retain(|(_, id)| !self.passed_over.contains(id));
         due.sort_unstable();
         let is_running = |id: &PartitionId| self.running.as_ref().is_some_and(|it| it.id() == *id);
         self.due = due.into_iter().map(|(_, id)| id).filter(|id| !is_running(id)).collect();
         self.looked = Some(Instant::now());
     }
 
-    /// After an error the pass is given up. What it has written stays valid (rule 3). Without
-    /// space it pauses, until copies from the log's start have freed what it has replaced.
+    /// After an error the pass is given up, and other partitions go first. What it has written
+    /// stays valid (rule 3). Without space it pauses, until copies from the log's start have freed
+    /// what it has replaced.
     pub(crate) async fn step(
         &mut self,
         gateway: &Arc<Gateway>,
@@ -165,7 +174,11 @@ impl Compactor {
             else {
                 break;
             };
-            self.running = running.step(gateway, sizes).await?;
+            let id = running.id();
+            match running.step(gateway, sizes).await {
+                Ok(running) => self.running = running,
+                Err(setback) => set_aside(&**gateway, id, "compacted", setback)?,
+            }
         }
         Ok(())
     }
