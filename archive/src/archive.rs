@@ -11,7 +11,7 @@ use loglog_proto::{Length, Offset};
 use crate::contents::Contents;
 use crate::error::ArchiveError;
 use crate::object::Object;
-use crate::origin::Inheritance;
+use crate::origin::{Inheritance, gaps_in};
 use crate::store::{Description, Store};
 use crate::thin::{Table, Tables};
 
@@ -38,13 +38,22 @@ impl Archive {
     /// # Errors
     /// [`ArchiveError::Empty`] if there is none, or why it cannot be read.
     pub async fn open(url: &str) -> Result<Self, ArchiveError> {
-        Self::open_at_depth(url, 0).await
+        Self::open_at_depth(url, Some(0)).await
+    }
+
+    /// As [`Archive::open`], but with only the objects that lie at `url` itself.
+    ///
+    /// # Errors
+    /// As [`Archive::open`].
+    #[doc(hidden)]
+    pub async fn open_without_origin(url: &str) -> Result<Self, ArchiveError> {
+        Self::open_at_depth(url, None).await
     }
 
     /// Not `async`, or each crate that opens an archive would compile the listing again.
     pub(crate) fn open_at_depth(
         url: &str,
-        depth: usize,
+        depth: Option<usize>,
     ) -> BoxFuture<'_, Result<Self, ArchiveError>> {
         Box::pin(Self::list_and_describe(url, Inheritance::at_depth(depth).into()))
     }
@@ -116,6 +125,13 @@ impl Archive {
         self.contents().segments()
     }
 
+    /// The offsets that it has or has let go, with a hole between any two ranges.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn ranges(&self) -> Vec<Range<Offset>> {
+        self.contents().ranges()
+    }
+
     /// The offsets that are missing.
     #[must_use]
     pub fn holes(&self) -> Vec<Range<Offset>> {
@@ -147,8 +163,27 @@ impl Archive {
     /// Lists the segment around `offset` again, and those after it.
     pub(crate) async fn refresh(&self, offset: Offset) -> Result<(), ArchiveError> {
         let base = self.contents().around(offset).first().map(|it| it.base).unwrap_or_default();
-        self.note_listing(base, self.inheritance.list(&self.store, base).await?);
+        self.note_listing(base, self.listing(base).await?);
         Ok(())
+    }
+
+    /// The objects from `base` on. A listing shows a loss only if it is of the right place, and
+    /// not of a bare mount point or another bucket.
+    async fn listing(&self, base: Offset) -> Result<Vec<Object>, ArchiveError> {
+        let objects = self.inheritance.list(&self.store, base).await?;
+        let known = self.contents().start().unwrap_or_default().max(base);
+        let end = objects.iter().map(|it| it.to).max().unwrap_or_default();
+        if !gaps_in(known..end, objects.iter().map(Object::range)).is_empty() {
+            let (url, expected) = (self.store.url.clone(), self.description.cluster);
+            match self.store.description().await?.map(|it| it.cluster) {
+                None => return Err(ArchiveError::Empty { url }),
+                Some(found) if found != expected => {
+                    return Err(ArchiveError::OtherCluster { url, expected, found });
+                }
+                Some(_) => {}
+            }
+        }
+        Ok(objects)
     }
 
     fn note_listing(&self, base: Offset, listed: Vec<Object>) {
@@ -164,7 +199,7 @@ impl Archive {
         let mut base = self.contents().around(from).first().map(|it| it.base).unwrap_or_default();
         let mut found = Contents::default();
         for _ in 0..LISTINGS {
-            found.update(Offset::ZERO, self.inheritance.list(&self.store, base).await?);
+            found.update(Offset::ZERO, self.listing(base).await?);
             match found.last() {
                 Some(_) if found.holes().is_empty() => break,
                 Some(_) => {}
@@ -238,6 +273,12 @@ impl Archive {
                 Some(object) => match read(object).await {
                     Err(ArchiveError::Gone { .. }) if replacements < REPLACEMENTS_MAX => {
                         replacements += 1;
+                    }
+                    // The takeover may have ended since the listing, and the origin may be gone.
+                    Err(error) if self.is_inherited(&object) => {
+                        if self.refresh(offset).await.is_err() || self.is_inherited(&object) {
+                            return Err(error);
+                        }
                     }
                     done => return done,
                 },

@@ -4,26 +4,32 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
-use loglog_client::{Client, Code, Error, ReadOptions, Refusal};
+use loglog_client::{Client, Code, Error, PartReport, ReadOptions, Refusal};
+use loglog_platform::machine;
+use loglog_proto::archives::{is_position, position_name};
 use loglog_proto::header::{HEADER, SegmentHeader};
-use loglog_proto::limits::NAME_BYTES_MAX;
 use loglog_proto::manage::SegmentStatus;
-use loglog_proto::versions::{GAPS_IN_ARCHIVES, TIMES_AND_NAMES};
+use loglog_proto::versions::TIMES_AND_NAMES;
 use loglog_proto::walk::whole_batches;
-use loglog_proto::{ClusterId, Length, Offset, crc32c, urls};
+use loglog_proto::{Length, Offset};
+use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::contents::Contents;
 use crate::error::ArchiveError;
+use crate::expiry::has_users_entry_or_history;
 use crate::object::{Form, Object};
 use crate::origin::Origin;
-use crate::store::{Description, Store};
+use crate::place::{Lasting, Place, canonical_url, too_old};
+use crate::position::Position;
+use crate::records::{Owner, Record};
+use crate::store::check_no_secret;
 
 /// How long a round waits for the leader. Without one, any node still gives what is committed.
 const LEADER_WAIT: Duration = Duration::from_secs(1);
 
-/// The level of a description that cannot be read. It is below all others, so it is written again.
-const UNREADABLE: u32 = 0;
+/// A store that refuses all deletions lists ever more parts, so a step gives up after so many.
+const DELETE_FAILURES_MAX: u32 = 3;
 
 /// What an [`Archiver`] reports during a round.
 #[derive(Debug)]
@@ -42,51 +48,75 @@ pub enum ArchiverEvent {
 #[derive(Debug)]
 pub struct Archiver {
     log: Client,
-    cluster: ClusterId,
-    store: Store,
-    cursor: String,
-    /// Where this archiver has set the cursor.
-    held: Option<Offset>,
-    /// The level in the archive's description, once that is known to be this log's.
-    level: Option<u32>,
+    place: Place,
+    position: Position,
     /// The newest objects.
     contents: Contents,
     /// The object that was written or checked last, and its header. It may be cold by now.
     known: Option<(Object, SegmentHeader)>,
+    /// The last upload, if it has no user's entry. The gateways read back what they need of it.
+    without_entries: Option<Object>,
+    /// The archive's end, for the task that reports it.
+    reported: watch::Sender<Offset>,
 }
 
 impl Archiver {
-    /// An archiver of `log`, with a `url` as for [`Archive::open`](crate::Archive::open). Its
-    /// `cursor` holds retention back, and is named after the URL by default.
+    /// An archiver of `log`, with a `url` as for [`Archive::open`](crate::Archive::open).
+    ///
+    /// By default its cursor is the archive's position, which no trim passes until you run
+    /// `loglog archive forget`. A `cursor` of another name only delays retention.
     ///
     /// # Errors
     /// [`ArchiveError`] if the URL is wrong, or the log does not answer.
     pub async fn new(log: Client, url: &str, cursor: Option<String>) -> Result<Self, ArchiveError> {
-        let cluster = log.cluster().await?;
-        let store = Store::create(url)?;
-        let cursor = cursor.unwrap_or_else(|| cursor_name(&store.url));
+        check_no_secret(url)?;
+        let url = canonical_url(url);
+        let cursor = cursor.unwrap_or_else(|| Self::cursor_for(&url));
+        let archiver = Self::without_reports(log.clone(), &url, cursor.clone(), None).await?;
+        if is_position(&cursor) {
+            let own = PartReport::new(cursor, "of a program");
+            machine::spawn(report(log, own, archiver.reported.subscribe()));
+        }
+        Ok(archiver)
+    }
+
+    /// As [`Archiver::new`], for a caller that reports to the leader itself. A folder's `url` must
+    /// be its whole path, and it has an `owner` if each node fills its own.
+    ///
+    /// # Errors
+    /// As [`Archiver::new`].
+    #[doc(hidden)]
+    pub async fn without_reports(
+        log: Client,
+        url: &str,
+        cursor: String,
+        owner: Option<Owner>,
+    ) -> Result<Self, ArchiveError> {
+        let position = Position::new(log.clone(), cursor, url, owner.as_ref().map(|it| it.node));
+        let record = Record { cluster: log.cluster().await?, owner, url: url.to_owned() };
+        let lasting =
+            is_position(position.name()).then(|| Lasting::new(record, position.name().to_owned()));
         Ok(Self {
+            place: Place::open(&log, url, lasting).await?,
             log,
-            cluster,
-            store,
-            cursor,
-            held: None,
-            level: None,
+            position,
             contents: Contents::default(),
             known: None,
+            without_entries: None,
+            reported: watch::Sender::default(),
         })
     }
 
     /// The name of its cursor.
     #[must_use]
     pub fn cursor(&self) -> &str {
-        &self.cursor
+        self.position.name()
     }
 
     /// The default name of the cursor, for the URL of an object store or the whole path of a folder.
     #[must_use]
     pub fn cursor_for(url: &str) -> String {
-        cursor_name(url)
+        position_name(url, None)
     }
 
     /// Tries whether it could list, read and write its archive, and changes nothing there.
@@ -94,32 +124,36 @@ impl Archiver {
     /// # Errors
     /// What a [round](Self::round) would meet.
     #[doc(hidden)]
-    pub async fn try_store(&self) -> Result<(), ArchiveError> {
-        self.store.list(self.log.known_ends().await?.end).await?;
-        let found = match self.store.description().await {
-            Ok(None) | Err(ArchiveError::Cold { .. }) => return Ok(()),
-            Ok(Some(found)) => found,
-            Err(error) => return Err(error),
-        };
-        if found.cluster != self.cluster {
-            let (url, expected) = (self.store.url.clone(), self.cluster);
-            return Err(ArchiveError::OtherCluster { url, expected, found: found.cluster });
-        }
-        self.store.try_writing(&found).await
+    pub async fn try_store(&mut self) -> Result<(), ArchiveError> {
+        let end = self.log.known_ends().await?.end;
+        let listed = self.place.store.list_newest(None, end).await?;
+        self.place.try_access(!listed.is_empty()).await
     }
 
-    /// Notes in the archive which older segments it must take over. Do that before the first round,
-    /// or its readers take them for lost.
+    /// Whether its archive has no segment yet.
+    ///
+    /// # Errors
+    /// What a [round](Self::round) would meet.
+    #[doc(hidden)]
+    pub async fn is_new(&mut self) -> Result<bool, ArchiveError> {
+        self.list(self.log.known_ends().await?.end).await?;
+        Ok(self.contents.last().is_none())
+    }
+
+    /// Notes in an archive that [is new](Self::is_new) which older segments it must take over. Do
+    /// that before the first round, or its readers take them for lost.
     ///
     /// # Errors
     /// What a [round](Self::round) would meet.
     #[doc(hidden)]
     pub async fn set_origin(&mut self, origin: &Origin) -> Result<(), ArchiveError> {
-        // This refuses another log's archive.
-        self.list(origin.to).await?;
-        let answer = self.log.segment_at(self.log.known_ends().await?.start).await?;
-        self.describe(GAPS_IN_ARCHIVES, &answer.segment.ok_or_else(too_old)?).await?;
-        self.store.set_origin(origin).await
+        self.place.set_origin(origin).await
+    }
+
+    /// Has the next round look at the store, even if the log has not grown.
+    #[doc(hidden)]
+    pub const fn doubt(&mut self) {
+        self.place.doubt();
     }
 
     /// Archives what is committed now, and returns the end of the archive. If the log has not
@@ -129,6 +163,10 @@ impl Archiver {
     /// [`ArchiveError`]. The next round continues wherever this one has stopped.
     pub async fn round(&mut self, tell: impl Fn(ArchiverEvent)) -> Result<Offset, ArchiveError> {
         let newest = timeout(LEADER_WAIT, self.log.end()).await.ok().and_then(Result::ok);
+        if newest.is_some() {
+            // If this fails, the step that moves the cursor says why.
+            let _ = timeout(LEADER_WAIT, self.position.refresh()).await;
+        }
         let goal = match newest {
             Some(end) => end,
             None => self.log.known_ends().await?.end,
@@ -146,7 +184,10 @@ impl Archiver {
                         Ok(end)
                     };
                 }
-                Ok(Some(end)) => return Ok(end),
+                Ok(Some(end)) => {
+                    self.reported.send_replace(end);
+                    return Ok(end);
+                }
                 // Another archiver has replaced a part.
                 Err(ArchiveError::Gone { .. }) => self.contents = Contents::default(),
                 Ok(None) => {}
@@ -166,8 +207,9 @@ impl Archiver {
         tell: &impl Fn(ArchiverEvent),
     ) -> Result<Option<Offset>, ArchiveError> {
         let is_idle = self.contents.last().is_some_and(|last| last.to >= goal);
-        let is_current = is_idle || (self.contents.last().is_some() && self.store.is_as_listed());
-        if !is_current || self.level.is_none() {
+        let is_current =
+            is_idle || (self.contents.last().is_some() && self.place.store.is_as_listed());
+        if !is_current || !self.place.is_known() {
             self.list(goal).await?;
         }
         let last = self.contents.last();
@@ -175,7 +217,9 @@ impl Archiver {
         // A segment is read again as a whole once it is sealed.
         let next = last.map(|last| if last.is_sealed() { last.to } else { last.base });
         let next = next.unwrap_or_default().max(start);
-        if archived >= Some(goal) && self.held >= Some(next) {
+        // If this fails, the next step tries again.
+        let _ = timeout(LEADER_WAIT, self.place.record()).await;
+        if archived >= Some(goal) && self.position.at() >= Some(next) && self.place.is_described() {
             return Ok(archived);
         }
         if archived >= Some(goal) && self.log.known_ends().await?.end <= next {
@@ -183,17 +227,21 @@ impl Archiver {
         }
         let answer = self.log.segment_at(next).await?;
         let segment = answer.segment.ok_or_else(too_old)?;
-        let header = segment.header(self.cluster);
+        let header = segment.header(self.place.cluster());
         if let Some(last) = last {
             self.check_history(&last, &segment).await?;
         }
-        self.describe(answer.level, &segment).await?;
+        let is_new = !self.place.is_known();
+        self.place.describe(answer.level, &segment).await?;
+        if is_new {
+            let _ = timeout(LEADER_WAIT, self.place.record()).await;
+        }
         let base = segment.base_offset;
-        let is_first = self.held.is_none();
-        self.hold(base, answer.level, tell).await;
-        if is_first && self.held.is_some() {
-            // This needs the permission `manage`. Without it, an operator releases the cursor.
-            let _ = timeout(LEADER_WAIT, self.release_cursors_with_secret()).await;
+        match self.hold(base, answer.level).await {
+            Err(ArchiveError::Log(error)) if !matches!(error, Error::Trimmed { .. }) => {
+                tell(ArchiverEvent::NoCursor(error));
+            }
+            held => held?,
         }
         // In a busy log there may always be another sealed segment.
         if archived >= Some(goal) && base >= goal {
@@ -205,17 +253,20 @@ impl Archiver {
             false => self.contents.next_part(base, segment.end),
         };
         if let Some(object) = object {
-            self.store.put(&object, self.fetch(&header, &object).await?).await?;
+            self.upload(&header, object).await?;
             self.contents.insert(object);
             self.known = Some((object, header));
             if let Some(archived) = archived.filter(|archived| *archived < base) {
                 tell(ArchiverEvent::Hole(archived..base));
             }
         }
-        for part in self.contents.take_replaced() {
-            if let Err(error) = self.store.delete(&part).await {
+        let mut failures = 0;
+        for part in self.contents.take_replaced().into_iter().rev() {
+            if failures < DELETE_FAILURES_MAX
+                && let Err(error) = self.place.store.delete(&part).await
+            {
                 tell(ArchiverEvent::NotDeleted(error));
-                break;
+                failures += 1;
             }
         }
         self.contents.keep_last();
@@ -227,72 +278,23 @@ impl Archiver {
         Ok((!segment.is_sealed && end >= goal).then_some(end))
     }
 
-    /// Releases the cursors that 0.3.0 has named after this archive's URL with its credentials.
-    async fn release_cursors_with_secret(&self) -> Result<(), Error> {
-        for it in self.log.names().await? {
-            if it.name != self.cursor && urls::without_secret(&it.name) == self.cursor {
-                self.log.release(&it.name).await?;
-            }
-        }
-        Ok(())
-    }
-
     /// Looks for what other archivers have added.
     async fn list(&mut self, goal: Offset) -> Result<(), ArchiveError> {
         let base = self.contents.last().map(|last| last.base);
-        let listed = self.store.list_newest(base, goal).await?;
+        let listed = self.place.store.list_newest(base, goal).await?;
         self.contents.update(Offset::ZERO, listed);
-        if base.is_none() || self.contents.last().map(|last| last.base) < base {
+        let last = self.contents.last();
+        if base.is_none() || last.map(|last| last.base) < base {
             // Somebody may have emptied the archive.
-            (self.level, self.known) = (None, None);
+            self.place.doubt();
+            self.known = None;
         }
-        if self.level.is_none() {
-            self.read_description().await?;
-        }
-        Ok(())
-    }
-
-    /// Makes sure that the place is empty, or this log's archive.
-    async fn read_description(&mut self) -> Result<(), ArchiveError> {
-        let url = self.store.url.clone();
-        let found = match (self.store.description().await, self.contents.last()) {
-            (Ok(None), Some(_)) => {
-                let why = "it has segments and no archive.json: choose an empty folder, or write \
-                    that file again (docs/reference/format.md)"
-                    .to_owned();
-                return Err(ArchiveError::Unusable { url, why });
-            }
-            // Each header names the log, too.
-            (Err(ArchiveError::Cold { .. }), Some(last)) => {
-                Some((self.store.header_of_any_log(&last).await?.cluster, UNREADABLE))
-            }
-            (Err(ArchiveError::Cold { .. }), None) => Some((self.cluster, UNREADABLE)),
-            (description, _) => description?.map(|it| (it.cluster, it.level)),
-        };
-        if let Some((found, _)) = found.filter(|(found, _)| *found != self.cluster) {
-            return Err(ArchiveError::OtherCluster { url, expected: self.cluster, found });
-        }
-        self.level = found.map(|(_, level)| level);
-        Ok(())
-    }
-
-    async fn describe(&mut self, level: u32, segment: &SegmentStatus) -> Result<(), ArchiveError> {
-        let level = level.max(self.level.unwrap_or_default());
-        let new =
-            Description { cluster: self.cluster, level, segment_bytes_max: segment.bytes_max };
-        if self.level.is_none() {
-            self.store.describe_if_new(&new).await;
-            self.read_description().await?;
-        }
-        // A bucket's rule for old objects deletes this one first, or moves it to cold storage.
-        let is_lost = segment.is_sealed
-            && match self.store.description().await {
-                Err(ArchiveError::Cold { .. }) => true,
-                description => description?.is_none(),
+        if !self.place.is_known() {
+            let position = match self.position.at() {
+                Some(at) => Some(at),
+                None => within_wait(self.position.look_up()).await.ok().flatten(),
             };
-        if self.level < Some(level) || is_lost {
-            self.store.describe(&new).await?;
-            self.level = Some(level);
+            self.place.identify(last, position.unwrap_or_default()).await?;
         }
         Ok(())
     }
@@ -306,10 +308,10 @@ impl Archiver {
     ) -> Result<(), ArchiveError> {
         let ours = match self.known {
             Some((object, header)) if object == *last => header,
-            _ => self.store.header(last, self.cluster).await?,
+            _ => self.place.store.header(last, self.place.cluster()).await?,
         };
         self.known = Some((*last, ours));
-        let theirs = segment.header(self.cluster);
+        let theirs = segment.header(self.place.cluster());
         let continues = if theirs.base_offset < last.to {
             let is_shorter = segment.is_sealed && segment.end < last.to;
             theirs == ours && !last.is_sealed() && !is_shorter
@@ -320,37 +322,86 @@ impl Archiver {
         continues.then_some(()).ok_or(ArchiveError::OtherHistory { end: last.to })
     }
 
-    /// Asks retention to keep the log from `base` on. An archive without that is better than none.
-    async fn hold(&mut self, base: Offset, level: u32, tell: &impl Fn(ArchiverEvent)) {
+    /// Moves the cursor to `base`, once the store is known to have all before it. An error of the
+    /// log only leaves the cursor where it is: an archive without one is better than none.
+    async fn hold(&mut self, base: Offset, level: u32) -> Result<(), ArchiveError> {
         if level < TIMES_AND_NAMES {
             // The client would repeat the request until its time is up, and lose the cause.
             let why = format!(
                 "the cluster is at level {level}, which has no cursors: run `loglog upgrade`"
             );
-            tell(ArchiverEvent::NoCursor(Error::Refused(Refusal::new(Code::Unavailable, why))));
-        } else if self.held != Some(base) {
-            let late = Error::TimedOut { after: LEADER_WAIT, last: None };
-            match timeout(LEADER_WAIT, self.move_cursor(base)).await.unwrap_or(Err(late)) {
-                Ok(()) => self.held = Some(base),
-                Err(error) => tell(ArchiverEvent::NoCursor(error)),
+            return Err(Error::Refused(Refusal::new(Code::Unavailable, why)).into());
+        }
+        if self.position.at() != Some(base) {
+            match within_wait(self.position.look_up()).await? {
+                // A slow archiver sets the cursor back behind a quicker one only for a loss.
+                Some(saved) if saved > base && self.reaches(base, saved).await? => {
+                    self.position.note(base);
+                }
+                saved => {
+                    self.verify(saved.unwrap_or(base)..base).await?;
+                    within_wait(self.position.set(base)).await?;
+                }
             }
+        }
+        // This needs the permission `manage`. Without it, an operator releases these names.
+        let _ = timeout(LEADER_WAIT, self.position.release_old_names()).await;
+        Ok(())
+    }
+
+    /// Whether the store has objects from `base` on that end at `offset` or later.
+    async fn reaches(&self, base: Offset, offset: Offset) -> Result<bool, ArchiveError> {
+        Ok(self.place.store.list(base).await?.iter().any(|it| it.to >= offset))
+    }
+
+    /// Makes sure that the store has the sealed segments in `range` that the nodes have, whoever has
+    /// uploaded them. One that is missing or damaged is uploaded again.
+    async fn verify(&mut self, range: Range<Offset>) -> Result<(), ArchiveError> {
+        let mut at = range.start.max(self.log.known_ends().await?.start);
+        if at < range.end {
+            self.place.confirm(range.start).await?;
+        }
+        while at < range.end {
+            let segment = self.log.segment_at(at).await?.segment.ok_or_else(too_old)?;
+            let object = Object::of(segment.base_offset..segment.end, Form::Sealed);
+            if !self.has(&object).await? {
+                self.upload(&segment.header(self.place.cluster()), object).await?;
+                self.place.confirm(range.start).await?;
+                if !self.has(&object).await? {
+                    let object = format!("{}/{}", self.place.store.url, object.name());
+                    let why = "the store does not return what was uploaded".to_owned();
+                    return Err(ArchiveError::Store { action: "read back", object, why });
+                }
+            }
+            at = segment.end;
+        }
+        Ok(())
+    }
+
+    /// Reads a sealed segment back, or only its last byte if it is known to have no user's entry.
+    async fn has(&self, object: &Object) -> Result<bool, ArchiveError> {
+        let store = &self.place.store;
+        let read = if self.without_entries == Some(*object) {
+            store.read(object, object.size() - 1..object.size()).await.map(drop)
+        } else {
+            store.verify(object, self.place.cluster()).await
+        };
+        match read {
+            Ok(()) => Ok(true),
+            Err(ArchiveError::Gone { .. } | ArchiveError::Damaged { .. }) => Ok(false),
+            // A rule of the bucket has moved it, and would move a second upload, too.
+            Err(ArchiveError::Cold { .. }) => Ok(true),
+            Err(error) => Err(error),
         }
     }
 
-    /// A slow archiver must not set the cursor back behind a quicker one: a trim may have passed
-    /// `base` by then, and a cursor before the log's start holds nothing. So it goes back only if the
-    /// archive lacks what it has passed.
-    async fn move_cursor(&self, base: Offset) -> Result<(), Error> {
-        let saved = self.log.look_up_cursor(&self.cursor).await?;
-        if let Some(saved) = saved.filter(|saved| *saved > base) {
-            let listed = self.store.list(base).await.map_err(|error| {
-                Error::Refused(Refusal::new(Code::Unavailable, error.to_string()))
-            })?;
-            if listed.iter().any(|it| it.to >= saved) {
-                return Ok(());
-            }
-        }
-        self.log.set_cursor(&self.cursor, base).await
+    async fn upload(&mut self, header: &SegmentHeader, object: Object) -> Result<(), ArchiveError> {
+        let bytes = self.fetch(header, &object).await?;
+        let is_spared =
+            object.is_sealed() && !has_users_entry_or_history(object.from, &bytes.slice(HEADER..));
+        self.place.store.put(&object, bytes).await?;
+        self.without_entries = is_spared.then_some(object);
+        Ok(())
     }
 
     /// The checked bytes of an object.
@@ -375,14 +426,24 @@ impl Archiver {
     }
 }
 
-fn too_old() -> Error {
-    Error::Refused(Refusal::new(Code::Version, "update the node to archive it"))
+/// Gives a request to the leader [`LEADER_WAIT`].
+async fn within_wait<T>(request: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    let late = Error::TimedOut { after: LEADER_WAIT, last: None };
+    timeout(LEADER_WAIT, request).await.unwrap_or(Err(late))
 }
 
-fn cursor_name(url: &str) -> String {
-    let name = format!("archive/{}", url.trim_start_matches('/'));
-    match name.len() {
-        ..=NAME_BYTES_MAX => name,
-        _ => format!("archive/{:08x}", crc32c(url.as_bytes())),
+/// Tells the leader that an archiver runs, until that is dropped.
+async fn report(log: Client, own: PartReport, mut end: watch::Receiver<Offset>) {
+    let latest = end.clone();
+    let with_end = || {
+        let mut report = own.clone();
+        report.offset = *latest.borrow();
+        std::future::ready(report)
+    };
+    tokio::select! {
+        biased;
+        _ = end.wait_for(|_| false) => {}
+        never = log.keep_reporting(with_end) => match never {},
     }
+    log.report_stop(own).await;
 }

@@ -13,6 +13,18 @@ pub enum ArchiveError {
     /// There is no archive at this URL.
     #[error("{url} holds no archive: check the address, or make one with `loglog archive`")]
     Empty { url: String },
+    /// The log has begun an archive at this URL, and now none is there. Nothing is written.
+    #[error(
+        "the archive at {url} is missing: mount its share, or check its store. If it is lost for \
+         good, run `loglog archive forget {url}`, and a new one begins there"
+    )]
+    Missing { url: String },
+    /// The older archive at this URL has what the nodes no longer have, and cannot be read.
+    #[error(
+        "the old archive {url} is still needed, but {why}. Bring it back. If it is lost for good, \
+         run `loglog archive forget {url}`"
+    )]
+    Origin { url: String, why: String },
     /// A request to the folder or object store failed.
     #[error("cannot {action} {object}: {why}")]
     Store { action: &'static str, object: String, why: String },
@@ -74,7 +86,9 @@ impl ArchiveError {
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
         match self {
-            Self::Store { .. } | Self::Gone { .. } => true,
+            Self::Store { .. } | Self::Gone { .. } | Self::Missing { .. } | Self::Origin { .. } => {
+                true
+            }
             Self::Log(error) => error.is_retryable(),
             _ => false,
         }

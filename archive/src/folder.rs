@@ -43,7 +43,6 @@ impl Folder {
 
     /// Writes a file atomically and durably. The library's own would be readable by all users.
     pub(crate) fn put(&self, name: &str, bytes: &[u8], mode: &PutMode) -> io::Result<()> {
-        Self::create(&self.path)?;
         let ((mut file, draft), target) = (self.draft(name)?, self.path.join(name));
         let is_exclusive = matches!(mode, PutMode::Create);
         let published = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| {

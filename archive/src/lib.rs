@@ -37,7 +37,10 @@ mod notes;
 mod notice;
 mod object;
 mod origin;
+mod place;
+mod position;
 mod read_back;
+mod records;
 mod retry;
 mod scan;
 mod search;
@@ -45,8 +48,10 @@ mod serve;
 mod simulated;
 mod source;
 mod store;
+mod takeover;
 mod thin;
 mod transport;
+mod verify;
 
 pub use archive::Archive;
 pub use archiver::{Archiver, ArchiverEvent};
@@ -55,7 +60,13 @@ pub use error::ArchiveError;
 pub use expiry::{Expiry, Wanted};
 pub use notice::on_notice;
 #[doc(hidden)]
-pub use origin::Origin;
+pub use origin::{Origin, gaps_in};
+#[doc(hidden)]
+pub use place::canonical_url;
+#[doc(hidden)]
+pub use position::save_position;
+#[doc(hidden)]
+pub use records::{KnownArchive, Owner, Record};
 pub use scan::{Scanned, SegmentScan};
 #[doc(hidden)]
 pub use serve::connect_gateway;
@@ -65,3 +76,5 @@ pub use source::LazyArchive;
 pub use store::{Description, is_archive_url};
 #[doc(hidden)]
 pub use store::{check_no_secret, has_archive};
+#[doc(hidden)]
+pub use takeover::{FormerOrigin, Gap, Takeover};

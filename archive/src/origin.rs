@@ -1,8 +1,7 @@
-//! What a restored log's archive takes over from the archive that the log was restored from.
+//! The archive from which a new one gets what its log's nodes no longer have.
 //!
-//! The object `origin.json` names that archive. Readers get from there what this one still lacks,
-//! so records are served at once. Its segments are copied from the newest to the oldest, so that
-//! this archive never has a hole. Then `origin.json` goes.
+//! The object `origin.json` names that archive. Readers get from there what the new one still
+//! lacks, so all is served at once, until the [takeover](crate::takeover) has ended.
 //!
 //! Source: docs/reference/format.md#archives.
 
@@ -10,13 +9,10 @@ use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bytes::Bytes;
 use loglog_platform::clock::unix_ms;
-use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::POSITION_MAX;
 use loglog_proto::{ClusterId, Offset};
 use serde::{Deserialize, Serialize};
-use tokio::time::Instant;
 
 use crate::archive::Archive;
 use crate::contents::Contents;
@@ -24,21 +20,18 @@ use crate::error::ArchiveError;
 use crate::notes::Note;
 use crate::object::Object;
 use crate::store::{Store, from_hex, to_hex};
-use crate::thin;
 
 /// So many restores may follow each other before one has taken over its segments. A longer chain is
 /// a circle.
 const DEPTH_MAX: usize = 8;
-/// A drill that was abandoned keeps the old bucket from shrinking no longer than this.
-const PINNED_FOR: Duration = DAY.saturating_mul(30);
-const DAY: Duration = Duration::from_secs(24 * 3600);
+pub(crate) const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// A restore by 0.3.0 has noted the URL as it was given. Stores never took credentials from it.
 fn url_without_secret<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     Ok(loglog_proto::urls::without_secret(&String::deserialize(from)?).into())
 }
 
-/// Segments of another archive that a log needs, and its nodes never had.
+/// Segments of another archive that a log needs, and its nodes do not have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
     /// That archive.
@@ -49,97 +42,163 @@ pub struct Origin {
     pub cluster: ClusterId,
     /// The base of the first segment.
     pub from: Offset,
-    /// Where the restored log begins.
+    /// Where the nodes' log began when it got its new archive.
     pub to: Offset,
-    /// Where the restore has ended. An object that has expired for a later point may lack what the
-    /// restored log needs.
+    /// Where it ended then. An object that has expired for a later point may lack what it needs.
     pub point: Offset,
+    /// Where that archive ended then, if it could be read. If it grows, its cluster still runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end: Option<Offset>,
+}
+
+/// The offsets of `range` that lie in none of the `covered` ones, in order.
+#[must_use]
+pub fn gaps_in(
+    range: Range<Offset>,
+    covered: impl IntoIterator<Item = Range<Offset>>,
+) -> Vec<Range<Offset>> {
+    let mut covered: Vec<_> = covered.into_iter().filter(|it| !it.is_empty()).collect();
+    covered.sort_unstable_by_key(|it| it.start);
+    let (mut gaps, mut at) = (Vec::new(), range.start);
+    for next in covered {
+        gaps.push(at..next.start.min(range.end));
+        at = at.max(next.end);
+    }
+    gaps.push(at..range.end);
+    gaps.retain(|it| !it.is_empty());
+    gaps
 }
 
 /// The origin of an archive, as the last listings have found it.
 #[derive(Debug)]
 pub(crate) struct Inheritance {
-    /// How many archives lie before this one in a chain.
-    depth: usize,
-    /// The origin has the objects before this offset.
-    known: Mutex<Option<(Archive, Offset)>>,
+    /// How many archives lie before this one in a chain. `None` if the origin is ignored.
+    depth: Option<usize>,
+    known: Mutex<Option<Inherited>>,
+}
+
+#[derive(Debug)]
+struct Inherited {
+    origin: Archive,
+    /// The objects that begin in these ranges lie there.
+    ranges: Vec<Range<Offset>>,
 }
 
 impl Inheritance {
-    pub(crate) const fn at_depth(depth: usize) -> Self {
+    pub(crate) const fn at_depth(depth: Option<usize>) -> Self {
         Self { depth, known: Mutex::new(None) }
     }
 
-    fn known(&self) -> MutexGuard<'_, Option<(Archive, Offset)>> {
+    fn known(&self) -> MutexGuard<'_, Option<Inherited>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The origin, if the object must be read there.
     pub(crate) fn owner_of(&self, object: &Object) -> Option<Archive> {
-        self.known().as_ref().filter(|(_, end)| object.base < *end).map(|(it, _)| it.clone())
+        let known = self.known();
+        let has_it = |it: &&Inherited| it.ranges.iter().any(|it| it.contains(&object.base));
+        known.as_ref().filter(has_it).map(|it| it.origin.clone())
     }
 
-    /// As [`Store::list`], with the origin's objects before the store's own.
+    /// As [`Store::list`], with the origin's objects where the store has none.
     pub(crate) async fn list(
         &self,
         store: &Store,
         base: Offset,
     ) -> Result<Vec<Object>, ArchiveError> {
+        let mut has_relisted = false;
         loop {
             let mut objects = store.list(base).await?;
-            let Some(first) = objects.iter().map(|it| it.base).min() else { return Ok(objects) };
-            if first <= base {
-                self.known().iter_mut().for_each(|(_, end)| *end = first.min(*end));
-                return Ok(objects);
-            }
-            let Some(origin) = store.origin().await? else {
-                // The last copies may have come after the listing.
-                if self.known().take().is_some() {
-                    continue;
-                }
+            let (Some(end), Some(depth)) = (objects.iter().map(|it| it.to).max(), self.depth)
+            else {
                 return Ok(objects);
             };
-            let wanted = origin.from.max(base)..origin.to.min(first);
-            if !wanted.is_empty() {
-                let archive = self.open(store, &origin).await?;
-                objects.extend(origin.objects_in(&archive.contents(), &wanted));
-                *self.known() = Some((archive, wanted.end));
+            let own = |objects: &[Object]| objects.iter().map(Object::range).collect::<Vec<_>>();
+            let mut inherited = None;
+            if !gaps_in(base..end, own(&objects)).is_empty() {
+                match store.origin().await? {
+                    Some(origin) => {
+                        let ranges = gaps_in(origin.from.max(base)..origin.to, own(&objects));
+                        if !ranges.is_empty() {
+                            let archive = origin.open_at_depth(depth).await?;
+                            for range in &ranges {
+                                objects.extend(origin.objects_in(&archive.contents(), range));
+                            }
+                            inherited = Some(Inherited { origin: archive, ranges });
+                        }
+                    }
+                    // The last copies may have come after the listing.
+                    None if !has_relisted && self.known().is_some() => {
+                        has_relisted = true;
+                        continue;
+                    }
+                    None => {}
+                }
             }
+            self.note(base, inherited);
             return Ok(objects);
         }
     }
 
-    async fn open(&self, store: &Store, origin: &Origin) -> Result<Archive, ArchiveError> {
-        let Origin { url, cluster, from, to, .. } = origin;
-        let why = match self.depth < DEPTH_MAX {
-            true => match Archive::open_at_depth(url, self.depth + 1).await {
-                Ok(archive) if archive.description().cluster == *cluster => return Ok(archive),
-                Ok(_) => format!("{url} now has another log"),
-                Err(error) if error.is_retryable() => return Err(error),
-                Err(error) => error.to_string(),
-            },
-            false => "the origins form a circle".to_owned(),
-        };
-        let why = format!(
-            "it still needs the offsets {from} to {to} from {url}, but {why}. If they are lost, \
-             delete its object origin.json"
-        );
-        Err(ArchiveError::Unusable { url: store.url.clone(), why })
+    /// Takes what a listing from `base` on has found.
+    fn note(&self, base: Offset, found: Option<Inherited>) {
+        let known = &mut *self.known();
+        if let Some(Inherited { ranges, .. }) = known {
+            *ranges = ranges.iter().map(|it| it.start..it.end.min(base)).collect();
+            ranges.retain(|it| !it.is_empty());
+        }
+        if let Some(mut found) = found {
+            found.ranges.extend(known.take().into_iter().flat_map(|it| it.ranges));
+            *known = Some(found);
+        }
+        known.take_if(|it| it.ranges.is_empty());
     }
 }
 
 impl Origin {
+    /// A drill that was abandoned keeps the old bucket from shrinking no longer than this.
+    pub const PINNED_FOR: Duration = DAY.saturating_mul(30);
+
     /// The origin of the archive at `url`, if it still has one.
     ///
     /// # Errors
-    /// [`ArchiveError`] if its store cannot be read.
+    /// [`ArchiveError`] if its store cannot be read, or shows no archive.
     pub async fn of(url: &str) -> Result<Option<Self>, ArchiveError> {
-        Store::open(url)?.origin().await
+        let store = Store::open(url)?;
+        let origin = store.origin().await?;
+        // In a place that looks empty, the origin is missing, too.
+        if origin.is_none() && store.description().await?.is_none() {
+            return Err(ArchiveError::Empty { url: url.to_owned() });
+        }
+        Ok(origin)
+    }
+
+    /// Opens that archive.
+    ///
+    /// # Errors
+    /// [`ArchiveError::Origin`].
+    pub async fn open(&self) -> Result<Archive, ArchiveError> {
+        self.open_at_depth(0).await
+    }
+
+    async fn open_at_depth(&self, depth: usize) -> Result<Archive, ArchiveError> {
+        let why = if depth < DEPTH_MAX {
+            match Archive::open_at_depth(&self.url, Some(depth + 1)).await {
+                Ok(archive) if archive.description().cluster == self.cluster => return Ok(archive),
+                Ok(_) => "it now has another log".to_owned(),
+                Err(error @ ArchiveError::Origin { .. }) => return Err(error),
+                Err(ArchiveError::Empty { .. }) => "it is empty".to_owned(),
+                Err(error) => error.cause(),
+            }
+        } else {
+            "the origins form a circle".to_owned()
+        };
+        Err(ArchiveError::Origin { url: self.url.clone(), why })
     }
 
     /// The objects of the origin's `contents` for the segments in `wanted`. No two overlap, unless
     /// they are of one segment.
-    fn objects_in(&self, contents: &Contents, wanted: &Range<Offset>) -> Vec<Object> {
+    pub(crate) fn objects_in(&self, contents: &Contents, wanted: &Range<Offset>) -> Vec<Object> {
         let (mut found, mut end) = (Vec::new(), wanted.start);
         let has_enough = |it: &&Object| it.statement().is_none_or(|it| it.point <= self.point);
         let objects = contents.objects().iter().filter(|it| wanted.contains(&it.base));
@@ -161,24 +220,35 @@ impl Origin {
         found
     }
 
-    /// Keeps the origin's expiry away from these segments for 30 days, on behalf of the restored log
-    /// `holder`. Whoever lists the origin afterwards sees all that has expired before.
+    /// Keeps the origin's expiry away from these segments, on behalf of the log `holder`. Whoever
+    /// lists the origin afterwards sees all that has expired before.
     ///
     /// # Errors
     /// [`ArchiveError`] if the origin cannot be written.
     pub async fn pin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
-        Store::open(&self.url)?.pin(holder, self.from..self.to, PINNED_FOR).await
+        self.pin_for(holder, Self::PINNED_FOR).await
     }
 
-    /// Pins again if the newest pin of `holder` is a day old.
-    async fn renew_pin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
+    /// As [`Origin::pin`], for this `time`.
+    ///
+    /// # Errors
+    /// As [`Origin::pin`].
+    pub async fn pin_for(&self, holder: ClusterId, time: Duration) -> Result<(), ArchiveError> {
+        if self.from >= self.to {
+            return Ok(());
+        }
+        Store::open(&self.url)?.pin(holder, self.from..self.to, time).await
+    }
+
+    /// Pins, unless `holder` has done so within a day.
+    pub(crate) async fn renew_pin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
         let until = |note| match note {
             Note::Pin { holder: by, until, .. } if by == holder => Some(until),
             _ => None,
         };
         let newest = Store::open(&self.url)?.notes().await?.into_iter().filter_map(until).max();
-        let fresh = Duration::from_millis(unix_ms()) + PINNED_FOR - DAY;
-        if newest.is_some_and(|until| until <= fresh) { self.pin(holder).await } else { Ok(()) }
+        let fresh = Duration::from_millis(unix_ms()) + Self::PINNED_FOR - DAY;
+        if newest <= Some(fresh) { self.pin(holder).await } else { Ok(()) }
     }
 
     /// Removes the pins of `holder`.
@@ -189,40 +259,12 @@ impl Origin {
         Store::open(&self.url)?.unpin(holder).await
     }
 
-    /// Copies all that the archive at `url` still needs of it. Several programs may do so at once.
+    /// Lets the archive at `url` go on without what it has not copied from its origin.
     ///
     /// # Errors
-    /// [`ArchiveError`], also if the origin lacks a segment: once older ones are copied, readers no
-    /// longer look for it there. The next call continues where this one has stopped.
-    pub async fn take_over(&self, url: &str) -> Result<(), ArchiveError> {
-        let archive = Archive::open(url).await?;
-        let (cluster, mut start) = (archive.description().cluster, self.to);
-        let (all, mut pinned) = (archive.contents().all(), Instant::now());
-        // The credentials may only allow reading, and the restore has said so then.
-        let _ = self.renew_pin(cluster).await;
-        for segment in all.chunk_by(|a, b| a.base == b.base).rev().filter(|it| it[0].base < self.to)
-        {
-            let (base, to) =
-                (segment[0].base, segment.iter().fold(Offset::ZERO, |end, it| end.max(it.to)));
-            if to < start {
-                return Err(ArchiveError::Hole { from: to, to: start });
-            }
-            start = base;
-            if archive.is_inherited(&segment[0]) {
-                copy(&archive, base..to, segment[0]).await?;
-            }
-            if pinned.elapsed() >= DAY {
-                (_, pinned) = (self.renew_pin(cluster).await, Instant::now());
-            }
-        }
-        if self.from < start {
-            return Err(ArchiveError::Hole { from: self.from, to: start });
-        }
-        match self.unpin(cluster).await {
-            Err(error) if error.is_retryable() => Err(error),
-            // A pin that stays ends by itself.
-            _ => archive.store.delete_origin().await,
-        }
+    /// [`ArchiveError`] if that archive cannot be written.
+    pub async fn give_up(url: &str) -> Result<(), ArchiveError> {
+        Store::open(url)?.delete_origin().await
     }
 }
 
@@ -245,30 +287,26 @@ impl Archive {
     }
 }
 
-/// Puts what the origin has of `range` into the store of `archive`. `first` is one of its objects.
-async fn copy(archive: &Archive, range: Range<Offset>, first: Object) -> Result<(), ArchiveError> {
-    let Some(source) = archive.contents().holding(range.start) else {
-        let lacks = ArchiveError::Hole { from: range.start, to: first.from };
-        return if first.is_gone() {
-            archive.store.put(&first, Bytes::new()).await
-        } else {
-            Err(lacks)
-        };
-    };
-    let cluster = archive.description().cluster;
-    let header = SegmentHeader { cluster, ..archive.header(&source).await? };
-    let (object, bytes) = match source.statement() {
-        Some(statement) => {
-            thin::encode(&header, range.end, statement, &archive.stretches(&source).await?)
-        }
-        None => {
-            let (mut scan, mut bytes) =
-                (archive.scan(range.clone()).await?, header.encode().to_vec());
-            while let Some(entries) = scan.next().await? {
-                bytes.extend_from_slice(&entries);
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn an_offset_lies_in_a_gap_exactly_if_nothing_covers_it(
+            range in (0..40u64, 0..40u64),
+            covered in vec((0..40u64, 0..40u64), 0..6),
+        ) {
+            let of = |(start, end)| Offset::new(start)..Offset::new(end);
+            let (range, covered) = (of(range), Vec::from_iter(covered.into_iter().map(of)));
+            let gaps = gaps_in(range.clone(), covered.clone());
+            for at in (0..40).map(Offset::new) {
+                let is_gap = range.contains(&at) && !covered.iter().any(|it| it.contains(&at));
+                prop_assert_eq!(gaps.iter().filter(|it| it.contains(&at)).count(), usize::from(is_gap));
             }
-            (Object::of(range, source.form), bytes.into())
         }
-    };
-    archive.store.put(&object, bytes).await
+    }
 }

@@ -5,26 +5,33 @@ use std::ops::Range;
 use std::time::Duration;
 
 use loglog::units::parse_duration;
-use loglog_archive::{ArchiveError, Archiver, ArchiverEvent};
+use loglog_archive::{ArchiveError, ArchiverEvent, KnownArchive, canonical_url, check_no_secret};
 use loglog_cli_common::connect::Endpoints;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::notices::{Notices, RETRY_WAIT};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::signals;
-use loglog_client::{Client, PartReport};
-use tokio::time::{Instant, sleep_until};
+use loglog_client::{Client, Error, PartReport};
+use loglog_proto::archives::{node_of, position_name};
+use loglog_upkeep::takeover::once_name;
+use tokio::time::{Instant, sleep_until, timeout};
 
 pub(crate) use self::check::check;
+use self::duties::{Duties, Filler, Target};
 pub(crate) use self::reporter::Reporter;
 use crate::progress::progress;
 
 mod check;
+pub(crate) mod duties;
+mod forget;
 mod reporter;
 
 /// How long a single round is tried again, for example after a node has returned damaged bytes.
 const ONCE_RETRY_MAX: Duration = Duration::from_secs(2);
 /// To restore an object from cold storage takes minutes at least.
 const COLD_PAUSE: Duration = Duration::from_secs(60);
+/// An archive that is missing takes several requests to find so.
+const MISSING_PAUSE: Duration = Duration::from_secs(3);
 /// An idle archiver must not keep the node and the store busy.
 const ROUND_INTERVAL_MIN: Duration = Duration::from_millis(50);
 
@@ -51,17 +58,19 @@ pub(crate) struct Args {
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     every: Option<Duration>,
 
-    /// The cursor that delays retention until entries are archived. By default archive/URL
+    /// The cursor that keeps entries until they are archived. With --every it is archive/URL, which
+    /// no trim passes. Any other name, such as a single run's archived-once/URL, only delays retention
     #[arg(long, value_name = "NAME")]
     cursor: Option<String>,
 
     #[command(subcommand)]
-    check: Option<Check>,
+    command: Option<Command>,
 }
 
 #[derive(clap::Subcommand)]
-enum Check {
-    /// Check every object of an archive against its CRCs, and whether a restore would be whole
+enum Command {
+    /// Check every object of an archive against its CRCs, whether a restore would be whole, and
+    /// after a restore whether the old archive may go
     Check {
         /// The archive
         url: String,
@@ -69,11 +78,24 @@ enum Check {
         #[arg(long)]
         json: bool,
     },
+    /// Let the log go on without an archive that nothing fills any more, or that is lost. Trims
+    /// then no longer wait for it. It deletes no object
+    Forget {
+        /// The archive, or PATH@NODE for one node's folder
+        url: String,
+        /// Also if topics, streams or trimmed entries lie there alone
+        #[arg(long)]
+        accept_loss: bool,
+    },
 }
 
 pub(crate) async fn run(args: Args, at: &Endpoints) -> Outcome {
-    if let Some(Check::Check { url, json }) = &args.check {
-        return check(url, None, *json).await;
+    match &args.command {
+        Some(Command::Check { url, json }) => return check(url, None, *json).await,
+        Some(Command::Forget { url, accept_loss }) => {
+            return forget::forget(url, *accept_loss, at).await;
+        }
+        None => {}
     }
     if args.every.is_some() {
         signals::listen();
@@ -93,6 +115,7 @@ pub(crate) fn round_interval(every: Duration) -> Duration {
 pub(crate) fn pause_after(error: &ArchiveError) -> Option<Duration> {
     match error {
         ArchiveError::Cold { .. } => Some(COLD_PAUSE),
+        ArchiveError::Missing { .. } | ArchiveError::Origin { .. } => Some(MISSING_PAUSE),
         _ => error.is_retryable().then_some(RETRY_WAIT),
     }
 }
@@ -116,45 +139,71 @@ fn unfinished() -> Stop {
     Stop::new(Exit::Unavailable, message)
 }
 
+/// The cursor of a single run. It moves the position of a lasting archiver, and otherwise has a
+/// cursor of its own, so that one run does not stop all later trims.
+async fn cursor_of_single_run(log: &Client, url: &str) -> Result<String, Error> {
+    let (position, own) = (position_name(url, None), once_name(url));
+    let known = KnownArchive::all_in(&log.names().await?).into_iter().find(|it| it.url == url);
+    let KnownArchive { mut positions, records, .. } = known.unwrap_or_default();
+    positions.retain(|(name, _)| node_of(name).is_none());
+    let Some(lowest) = positions.iter().map(|(_, at)| *at).min() else { return Ok(own) };
+    if !records.is_empty() || log.parts().await?.iter().any(|it| it.report.cursor == position) {
+        return Ok(position);
+    }
+    // Single runs of 0.3.0 have left these. Without the permission to release one, it is moved on.
+    log.set_cursor(&own, lowest).await?;
+    for (name, _) in positions {
+        if log.release(&name).await.is_err() {
+            return Ok(name);
+        }
+    }
+    Ok(own)
+}
+
 async fn archive(args: Args, at: &Endpoints) -> Outcome {
     let url = args.url.unwrap_or_default();
+    check_no_secret(&url)?;
+    let url = canonical_url(&url);
     let bar = progress(Some(1), false);
     let (outages, others) = (Notices::new(&bar), Notices::new(&bar));
     let limit = args.every.map_or(ONCE_RETRY_MAX, |_| Duration::MAX);
-    let open = async || -> Outcome<(Client, Archiver)> {
-        let log = at.nodes().connect().await?;
-        Ok((log.clone(), Archiver::new(log, &url, args.cursor.clone()).await?))
-    };
-    let until_signal = async || match open().await {
+    let connect = async || match at.nodes().connect().await {
         Err(Stop::Failure(Exit::Unavailable, _)) if signals::is_asked() => Ok(None),
-        opened => opened.map(Some),
+        connected => connected.map(Some),
     };
-    let (log, mut archiver) = outages.retry(limit, until_signal).await?.ok_or_else(unfinished)?;
-    let own = PartReport::new(archiver.cursor(), format!("with process id {}", std::process::id()));
-    let reporter = Reporter::new(own, args.every.unwrap_or_default());
+    let log = outages.retry(limit, connect).await?.ok_or_else(unfinished)?;
+    let cursor = match (args.cursor, args.every) {
+        (Some(cursor), _) => cursor,
+        (None, Some(_)) => position_name(&url, None),
+        // Without a leader, a run still archives what one node has.
+        (None, None) => match timeout(ONCE_RETRY_MAX, cursor_of_single_run(&log, &url)).await {
+            Ok(Ok(cursor)) => cursor,
+            Ok(Err(_)) | Err(_) => once_name(&url),
+        },
+    };
+    let own = PartReport::new(&cursor, format!("with process id {}", std::process::id()));
+    let target = Target { url, cursor, ..Target::default() };
+    let duties = Duties::new(&log, &target, Reporter::new(own, args.every.unwrap_or_default()));
     let (first, has_hole) = (Cell::new(None), Cell::new(false));
-    let tell = |event| {
-        reporter.note(&event);
-        match (&event, warning(&event)) {
-            (ArchiverEvent::Left(Range { start, end }), _) => {
-                let began = first.get().unwrap_or(start.get());
-                first.set(Some(began));
-                bar.set_length(end.get().saturating_sub(began));
-                bar.set_position(start.get().saturating_sub(began));
-            }
-            (ArchiverEvent::Hole(_), Some(warning)) => {
-                has_hole.set(true);
-                others.always(warning);
-            }
-            (_, warning) => warning.into_iter().for_each(|it| others.trouble(it)),
+    let tell = |event| match (&event, warning(&event)) {
+        (ArchiverEvent::Left(Range { start, end }), _) => {
+            let began = first.get().unwrap_or(start.get());
+            first.set(Some(began));
+            bar.set_length(end.get().saturating_sub(began));
+            bar.set_position(start.get().saturating_sub(began));
         }
+        (ArchiverEvent::Hole(_), Some(warning)) => {
+            has_hole.set(true);
+            others.always(warning);
+        }
+        (_, warning) => warning.into_iter().for_each(|it| others.trouble(it)),
     };
     let rounds = async {
-        let mut failing_since = None;
+        let (mut filler, mut failing_since) = (Filler::default(), None);
         loop {
             // The last round begins after the signal, so that it takes all that came before it.
             let (began, is_last) = (Instant::now(), args.every.is_none() || signals::is_asked());
-            let next = match reporter.watch(archiver.round(tell)).await {
+            let next = match duties.round(&mut filler, tell).await {
                 Ok(end) if is_last => return Ok(end),
                 Ok(end) => {
                     failing_since = None;
@@ -188,10 +237,10 @@ async fn archive(args: Args, at: &Endpoints) -> Outcome {
     let acknowledged = if args.every.is_none() { Some(log.end().await) } else { None };
     let end = tokio::select! {
         end = rounds => end?,
-        never = reporter.run(&log), if args.every.is_some() => match never {},
+        never = duties.beside_rounds(), if args.every.is_some() => match never {},
     };
     if args.every.is_some() {
-        reporter.stop(&log).await;
+        duties.reporter.stop(&log).await;
     }
     bar.finish_and_clear();
     let mut output = Output::new();
@@ -204,7 +253,7 @@ async fn archive(args: Args, at: &Endpoints) -> Outcome {
     match has_hole.get() && args.every.is_none() {
         true => Err(Stop::new(
             Exit::NotFound,
-            "the archive has a hole: raise keep.hold_max, or archive more often",
+            "the archive has a hole: run with --every, which no trim passes",
         )),
         false => Ok(()),
     }

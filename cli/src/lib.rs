@@ -19,6 +19,7 @@ mod input;
 mod inspect;
 mod manual;
 mod names;
+mod older;
 pub mod parts;
 mod progress;
 mod read;
@@ -28,6 +29,8 @@ mod tail;
 mod unused;
 mod verify;
 
+pub use backup::backup_on;
+pub use recover::recover_on;
 pub use restore::restore_on;
 
 use std::io::Write as _;
@@ -174,8 +177,8 @@ fn run(cli: Cli) -> Outcome {
         Command::Upgrade(args) => online(upgrade::run(args, at)),
         Command::Inspect(args) => inspect::run(&args),
         Command::Verify(args) => online(verify::run(&args, at)),
-        Command::Backup(args) => backup::run(&args),
-        Command::Recover(args) => recover::run(&args),
+        Command::Backup(args) => online(backup::run(&args)),
+        Command::Recover(args) => online(recover::run(&args)),
         Command::Archive(args) => online(archive::run(args, at)),
         Command::Restore(args) => online(restore::run(args)),
         Command::CopyLogs(args) => online(copy::run(args)),

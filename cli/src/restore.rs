@@ -23,7 +23,7 @@ use loglog_platform::machine;
 use loglog_proto::entry::{Prefix, encode_into};
 use loglog_proto::header::SegmentHeader;
 use loglog_proto::limits::WRITER_MEMORY;
-use loglog_proto::versions::GAPS_IN_ARCHIVES;
+use loglog_proto::versions::{GAPS_IN_ARCHIVES, LEVELS};
 use loglog_proto::walk::last_entry;
 use loglog_proto::{ClusterId, Length, Offset, RaftId};
 use loglog_storage::{LogStart, Mark, Member, Membership, MetaState, Restore, Vfs};
@@ -31,19 +31,20 @@ use serde_json::json;
 use tokio::runtime::Handle;
 
 use self::target::Target;
+use crate::parts::archive::new_address;
 use crate::parts::restored;
 use crate::progress::progress;
 use crate::recover::warn_of_missing_names;
 use loglog_upkeep::controls::{self, Hold};
 use loglog_upkeep::needs::{Loss, Needs};
 
-mod target;
+pub(crate) mod target;
 
 /// Segments at a time, so that the store, the processor and the disk all have work.
 const PARALLEL: usize = 4;
 
 #[derive(clap::Args)]
-#[command(after_help = "The steps after it: docs/operations/archives.md#restore.")]
+#[command(after_help = "The steps after it: docs/operations/recovery.md#all-members-are-lost.")]
 pub(crate) struct Args {
     /// The archive: a folder, or s3://, gs:// or az:// and BUCKET/PREFIX
     url: String,
@@ -67,8 +68,8 @@ pub(crate) struct Args {
     until: Option<SystemTime>,
 
     /// Leave out the segments before this offset, or with `hold` those before the gateways' data.
-    /// Topics and streams keep their older data in the archive. The last 256 MiB are always restored, since
-    /// they contain the names of writers and cursors
+    /// Older data stays in the archive, from where the new archive copies it. The last 256 MiB are
+    /// always restored, since they contain the names of writers and cursors
     #[arg(long, value_name = "OFFSET|hold")]
     from: Option<From>,
 
@@ -114,11 +115,14 @@ struct Restored {
     range: Range<Offset>,
     entries: u64,
     losses: Vec<Loss>,
-    origin: Option<Origin>,
+    origin: Origin,
+    /// Whether topics or streams have data that stays in the archive.
+    has_tier: bool,
 }
 
-/// Restores the archive at `url` up to `end` as `--from hold` does, for a single node whose log lies
-/// in `dir` of a simulated `disk`, and whose parts keep their files in `parts_dir`.
+/// Restores the archive at `url` up to `end`, for a single node whose log lies in `dir` of a simulated
+/// `disk`, and whose parts keep their files in `parts_dir`. If the log has a hold, it does so as
+/// `--from hold` does. Returns the new id, and the offsets that are restored.
 ///
 /// # Errors
 /// What the command would say, also if the result is not whole.
@@ -127,20 +131,40 @@ pub async fn restore_on(
     parts_dir: &Path,
     url: &str,
     end: Offset,
-) -> Result<ClusterId, String> {
-    let (url, from) = (url.to_owned(), Some(From::Hold));
-    let args =
-        Args { url, dir: None, config: None, end: Some(end), until: None, from, json: false };
+) -> Result<(ClusterId, Range<Offset>), String> {
     let restoring = async |archive: Archive| {
+        check_window(&archive, end)?;
+        let from = Needs::of(&archive, end).await?.lowest_hold().map(|_| From::Hold);
+        let (url, end) = (url.to_owned(), Some(end));
+        let args = Args { url, dir: None, config: None, end, until: None, from, json: false };
         let chosen = choose(&archive, &args).await?;
         let target = Target { disk, parts_dir: parts_dir.to_owned(), ..Target::at(dir.to_owned()) };
         make(archive, &args.url, chosen, &target).await
     };
-    match while_pinned(&args.url, restoring).await {
-        Ok(Restored { cluster, losses, .. }) if losses.is_empty() => Ok(cluster),
-        Ok(Restored { losses, .. }) => Err(Loss::lines(&losses).join("; ")),
-        Err(Stop::Failure(_, why)) => Err(why),
-        Err(_) => Err("the restore was stopped".to_owned()),
+    match while_pinned(url, restoring).await.map_err(message_of)? {
+        Restored { cluster, range, losses, .. } if losses.is_empty() => Ok((cluster, range)),
+        Restored { losses, .. } => Err(Loss::lines(&losses).join("; ")),
+    }
+}
+
+pub(crate) fn message_of(stop: Stop) -> String {
+    match stop {
+        Stop::Failure(_, why) => why,
+        Stop::Unread => "nobody reads the output".to_owned(),
+    }
+}
+
+/// What to do about the archive at `url`, which the log in `target` cannot continue.
+pub(crate) fn on_the_old_archive(url: &str, target: &Target) -> String {
+    let keep = |new| format!("keep {url} until `loglog archive check {new}` says that it may go");
+    match &target.archive {
+        Some(new) => keep(&**new),
+        None if target.is_configured => format!("keep {url}, since this log gets no new archive"),
+        None => format!(
+            "{}, and {}\nwithout a new archive, run `loglog archive forget {url}`, or no trim passes it",
+            new_address(url),
+            keep("NEW")
+        ),
     }
 }
 
@@ -168,8 +192,17 @@ async fn make(
     target: &Target,
 ) -> Outcome<Restored> {
     let (start, end) = (segments[0].start, segments[segments.len() - 1].end);
-    let origin = origin(&archive, url, &needs, start..end)?;
-    if let Some(cure) = target.tier_lacks.filter(|_| origin.is_some()) {
+    let all = archive.range();
+    let origin = Origin {
+        url: normal_url(url)?,
+        cluster: archive.description().cluster,
+        from: all.start,
+        to: start,
+        point: end,
+        end: Some(all.end),
+    };
+    let has_tier = all.start < start && needs.oldest_data().any(|(_, oldest)| oldest < start);
+    if let Some(cure) = target.tier_lacks.filter(|_| has_tier) {
         let or = if archive.unexpired_start() > archive.range().start {
             ""
         } else {
@@ -194,19 +227,22 @@ async fn make(
         cluster,
         bar: progress(Some((end - start).get()), false),
         has_failed: AtomicBool::new(false),
-        // A daemon that knows no origin would take the older records for lost.
-        level: AtomicU32::new(if origin.is_some() { GAPS_IN_ARCHIVES } else { 0 }),
+        level: AtomicU32::new(match (target.is_configured, has_tier) {
+            (true, _) => LEVELS.newest,
+            // A daemon that knows no origin would take the older records for lost.
+            (false, true) => GAPS_IN_ARCHIVES,
+            (false, false) => 0,
+        }),
         lowered: lowered.collect(),
     });
     let origin_file = target.parts_dir.join(restored::ORIGIN_FILE);
     let restoring = async {
         check_space(target, start..end, needs.lowest_hold())?;
         // The origin is written first, since a node can start as soon as the log is complete.
-        let _ = std::fs::remove_file(&origin_file);
-        if let Some(origin) = &origin {
-            pin(origin, cluster).await?;
-            loglog_cli_manage::certs::write(&origin_file, &json!(origin).to_string(), 0o600)?;
+        if origin.from < origin.to && (!target.is_configured || target.archive.is_some()) {
+            pin(&origin, cluster).await?;
         }
+        restored::write_origin(&target.parts_dir, &origin)?;
         job.restore(segments, member).await
     };
     let done = restoring.await;
@@ -214,11 +250,12 @@ async fn make(
     if done.is_err() {
         // The first error says more than one of cleaning up.
         let _ = (std::fs::remove_file(&origin_file), job.dir.abandon());
-        if let Some(origin) = &origin {
+        if origin.from < origin.to {
             let _ = origin.unpin(cluster).await;
         }
     }
-    Ok(Restored { cluster, range: start..end, entries: done.map_err(with_advice)?, losses, origin })
+    let entries = done.map_err(with_advice)?;
+    Ok(Restored { cluster, range: start..end, entries, losses, origin, has_tier })
 }
 
 /// Keeps a cluster that still fills the old archive from deleting what the restored log needs.
@@ -246,54 +283,56 @@ pub(crate) async fn run(args: Args) -> Outcome {
         let (chosen, old) =
             (choose(&archive, &args).await.map_err(with_advice)?, archive.description().cluster);
         let target = match &args.config {
-            Some(file) => Target::configured(file, &args.url, old).await?,
+            Some(file) => Target::configured(file, Some(&args.url), old).await?,
             None => Target::at(args.dir.clone().unwrap_or_default()),
         };
         Ok((make(archive.clone(), &args.url, chosen, &target).await?, archive, target))
     };
     let (restored, archive, target) = while_pinned(&args.url, restoring).await?;
-    let Restored { cluster, range: Range { start, end }, entries, losses, origin } = restored;
-    if args.config.is_some() {
-        loglog_cli_manage::certs::write(&target.dir.join(restored::FILE), "", 0o600)?;
-    }
+    let Restored { cluster, range: Range { start, end }, entries, losses, origin, has_tier } =
+        restored;
+    target.mark_restored()?;
     let (mut output, dir, node) = (Output::new(), target.dir.display(), target.node);
     // Expiry keeps all that the nodes had, and they had all names.
     if archive.earliest_point() == Offset::ZERO {
         warn_of_missing_names(start, end);
     }
-    let kept_from = origin.as_ref().map_or(start, |it| it.from);
-    if archive.segments().first().is_some_and(|it| it.start < kept_from) {
-        tell!("loglog: only {} keeps your programs' entries before offset {kept_from}", args.url);
-    }
     Loss::lines(&losses).iter().for_each(|loss| tell!("loglog: not in the archive: {loss}"));
     let shown = if args.json {
         output.json(&json!({
             "directory": dir.to_string(), "cluster": cluster.to_string(), "node": node,
-            "start": start, "end": end, "entries": entries, "missing": losses, "origin": origin,
+            "start": start, "end": end, "entries": entries, "missing": losses,
+            "origin": Some(&origin).filter(|it| it.from < it.to),
         }))
     } else {
-        let next = match args.config {
-            Some(_) => "start all nodes: this one passes the log to the others".to_owned(),
-            None => format!(
-                "start it with data.dir = \"{dir}\", without cluster.nodes and cluster.id, and with \
-                 a new archive.url\n\
-                 with a separate archiver, set no limits in [keep] until it is archived: see \
-                 docs/operations/archives.md"
-            ),
-        };
-        let next = format!("{next}\nonce it runs, give it the newest level with `loglog upgrade`");
-        let state = if losses.is_empty() { "whole and checked" } else { "checked, but NOT WHOLE" };
-        let tier = origin.map(|Origin { url, .. }| {
+        let next = if target.is_configured {
+            "start all nodes: this one passes the log to the others".to_owned()
+        } else {
             format!(
-                "\nolder records stay in {url}: set archive.serve, and keep that archive until \
-                 `loglog status --check` passes"
+                "start it with data.dir = \"{dir}\", and without cluster.nodes and cluster.id\n\
+                 once it runs, give it the newest level with `loglog upgrade`"
             )
-        });
-        let tier = tier.unwrap_or_default();
+        };
+        let url = &origin.url;
+        let state = match (losses.is_empty(), has_tier) {
+            (true, false) => "whole and checked",
+            (true, true) => "checked",
+            (false, _) => "checked, but NOT WHOLE",
+        };
+        let older = if has_tier {
+            format!(
+                "older records stay in {url}, where they are listed, but not read: set archive.serve\n"
+            )
+        } else if archive.segments().first().is_some_and(|it| it.start < start) {
+            format!("entries before offset {start} stay in {url}\n")
+        } else {
+            String::new()
+        };
         output.line(format!(
-            "{dir} holds the log from offset {start} to {end}, {state}: {} entries\n\
-             it is a new cluster, {cluster}, whose only member is node {node}\n{next}{tier}",
-            grouped(entries)
+            "{dir} holds the log from offset {start} to {end}, {state}: {} entries\n{older}\
+             it is a new cluster, {cluster}, whose only member is node {node}\n{next}\n{}",
+            grouped(entries),
+            on_the_old_archive(url, &target)
         ))
     };
     after_change(shown.and_then(|()| output.flush()))
@@ -303,22 +342,6 @@ fn with_advice(stop: Stop) -> Stop {
     let Stop::Failure(Exit::Damaged, why) = stop else { return stop };
     let advice = "Move that object away to restore what lies before or after it";
     Stop::new(Exit::Damaged, format!("{why}. {advice}"))
-}
-
-/// What topics and streams need of the archive at `url` before the restored `log`.
-fn origin(
-    archive: &Archive,
-    url: &str,
-    needs: &Needs,
-    log: Range<Offset>,
-) -> Outcome<Option<Origin>> {
-    let (url, cluster) = (normal_url(url)?, archive.description().cluster);
-    let oldest = needs.oldest_data().map(|(_, oldest)| oldest).min();
-    let stored = [archive.segments(), archive.thinned()].concat().into_iter();
-    let from =
-        stored.filter(|it| oldest.is_some_and(|oldest| it.end > oldest)).map(|it| it.start).min();
-    let (to, point) = (log.start, log.end);
-    Ok(from.filter(|from| *from < to).map(|from| Origin { url, cluster, from, to, point }))
 }
 
 /// Fails unless the `log` fits into the target's directory.
@@ -342,7 +365,10 @@ fn check_space(
 /// The offsets of each segment to restore: at least one, and without a hole.
 async fn choose(archive: &Archive, args: &Args) -> Outcome<(Vec<Range<Offset>>, Needs)> {
     let end = match args.until {
-        Some(time) => Some(archive.offset_at(time).await?),
+        Some(time) => {
+            let choice = |jump| Stop::failed(format!("{jump}. Choose an offset with --end"));
+            Some(archive.end_at(time).await?.map_err(choice)?)
+        }
         None => args.end,
     };
     let all = archive.range();

@@ -50,7 +50,9 @@ pub use inspect::{InspectedEntry, Item, inspect, inspect_on};
 pub use install::{InstallError, Installer};
 pub use keeper::{KeeperError, Prepared, SegmentKeeper, TrimReport};
 pub use meta::{LogStart, Mark, Member, Membership, Meta, MetaError, MetaState, TrimmedTerms};
-pub use new_cluster::{NewCluster, NewClusterError, new_cluster, new_cluster_on, newest};
+pub use new_cluster::{
+    NewCluster, NewClusterError, NewIdentity, new_cluster, new_cluster_on, newest,
+};
 pub use notes::Note;
 pub use online_repair::OnlineRepair;
 pub use reader::{Located, LogReader, ReadError, ScanError, SegmentInfo};

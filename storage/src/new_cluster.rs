@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use loglog_proto::header::{HEADER, SegmentHeader};
-use loglog_proto::{ClusterId, Incarnation, Offset, RaftId, Term};
+use loglog_proto::{ClusterId, Incarnation, NodeId, Offset, RaftId, Term};
 
 use crate::backup::{self, BackupError};
 use crate::dir::{DataDir, LockError};
@@ -40,6 +40,21 @@ pub enum NewClusterError {
 impl From<IoFailure> for NewClusterError {
     fn from(failure: IoFailure) -> Self {
         Self::Copy(BackupError::Io(failure))
+    }
+}
+
+/// Who a new cluster and its only member are.
+#[derive(Debug)]
+pub struct NewIdentity {
+    pub cluster: ClusterId,
+    pub incarnation: Incarnation,
+    /// Its node id, and its addresses for peers and for clients. By default it keeps the old ones.
+    pub member: Option<(NodeId, String, String)>,
+}
+
+impl From<(ClusterId, Incarnation)> for NewIdentity {
+    fn from((cluster, incarnation): (ClusterId, Incarnation)) -> Self {
+        Self { cluster, incarnation, member: None }
     }
 }
 
@@ -135,28 +150,27 @@ fn before_damage(report: &VerifyReport, start: LogStart) -> (LogStart, Vec<&Veri
 }
 
 /// Copies the log of the stopped node's directory `from` into the directory `to`, which has no
-/// log, as the log of a new cluster. `identity` gets the old cluster's id, and returns the new one
-/// and the incarnation of its only member, which keeps its node id. All complete batches count as
-/// committed.
+/// log, as the log of a new cluster. `identity` gets the old cluster's id, and says who the new
+/// one is. All complete batches count as committed.
 ///
 /// # Errors
 /// [`NewClusterError`]. If the source is damaged, [`BackupError::Damaged`], unless `accept_loss`
 /// allows to leave out the rest.
-pub fn new_cluster(
+pub fn new_cluster<I: Into<NewIdentity>>(
     from: &Path,
     to: &Path,
-    identity: impl FnOnce(ClusterId) -> (ClusterId, Incarnation),
+    identity: impl FnOnce(ClusterId) -> I,
     accept_loss: bool,
 ) -> Result<NewCluster, NewClusterError> {
     new_cluster_on(&(Arc::new(OsVfs::default()) as Arc<dyn Vfs>), from, to, identity, accept_loss)
 }
 
 /// [`new_cluster`] on any file system.
-pub fn new_cluster_on(
+pub fn new_cluster_on<I: Into<NewIdentity>>(
     vfs: &Arc<dyn Vfs>,
     from: &Path,
     to: &Path,
-    identity: impl FnOnce(ClusterId) -> (ClusterId, Incarnation),
+    identity: impl FnOnce(ClusterId) -> I,
     accept_loss: bool,
 ) -> Result<NewCluster, NewClusterError> {
     let no_log = |detail: String| BackupError::NoLog { path: from.to_owned(), detail };
@@ -188,11 +202,11 @@ pub fn new_cluster_on(
     }
     backup::begin(vfs, to)?;
 
-    let identity = identity(old.cluster);
+    let identity: NewIdentity = identity(old.cluster).into();
     let (start, segments) = before_damage(&source, old.start);
     let (mut mark, mut term) = (start.mark(), old.term.max(start.previous_term));
     for segment in segments {
-        copy_segment(vfs, segment, to, identity.0)?;
+        copy_segment(vfs, segment, to, identity.cluster)?;
         mark = Mark { index: segment.last, offset: segment.end };
         term = term.max(segment.header.term);
     }
@@ -210,22 +224,16 @@ pub fn new_cluster_on(
 
 /// The state of the new cluster's only member. Everything up to `mark` counts as committed, so no
 /// old change of members is applied again.
-fn first_state(
-    old: &MetaState,
-    (cluster, incarnation): (ClusterId, Incarnation),
-    mark: Mark,
-) -> MetaState {
-    let id = RaftId::new(old.node, incarnation);
-    let known = old
-        .membership
-        .voters
-        .iter()
-        .chain(&old.membership.learners)
-        .find(|it| it.id.node() == old.node);
-    let member = match known {
-        Some(member) => Member { id, ..member.clone() },
-        None => Member { id, peer_address: String::new(), client_address: String::new() },
+fn first_state(old: &MetaState, identity: NewIdentity, mark: Mark) -> MetaState {
+    let NewIdentity { cluster, incarnation, member } = identity;
+    let members = &old.membership;
+    let known = members.voters.iter().chain(&members.learners).find(|it| it.id.node() == old.node);
+    let (node, peer_address, client_address) = match (member, known) {
+        (Some(member), _) => member,
+        (None, Some(it)) => (old.node, it.peer_address.clone(), it.client_address.clone()),
+        (None, None) => (old.node, String::new(), String::new()),
     };
+    let member = Member { id: RaftId::new(node, incarnation), peer_address, client_address };
     let membership = Membership {
         index: mark.index,
         level: old.membership.level,
@@ -234,7 +242,7 @@ fn first_state(
     };
     // No node of the old cluster will be compared with this one.
     let trimmed = TrimmedTerms::default();
-    MetaState { cluster, incarnation, vote: None, membership, trimmed, ..old.clone() }
+    MetaState { cluster, node, incarnation, vote: None, membership, trimmed, ..old.clone() }
 }
 
 /// Only the header names the cluster. The entries are copied as they are.

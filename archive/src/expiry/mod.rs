@@ -272,4 +272,4 @@ pub(crate) async fn had_no_users_entry(
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

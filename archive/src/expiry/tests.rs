@@ -13,18 +13,17 @@ use tempfile::TempDir;
 use super::*;
 use crate::contents::Contents;
 use crate::object::Form;
-use crate::origin::Origin;
 use crate::store::Store;
 
 const ENTRY: u64 = 1000;
 const SEGMENT: u64 = 10 * ENTRY;
 
-const fn at(offset: u64) -> Offset {
+pub(crate) const fn at(offset: u64) -> Offset {
     Offset::new(offset)
 }
 
 /// A folder with an archive, and the bytes of its log.
-struct Sample {
+pub(crate) struct Sample {
     folder: TempDir,
     log: Vec<u8>,
 }
@@ -32,7 +31,7 @@ struct Sample {
 impl Sample {
     /// Each letter is a segment, from number `first` on. `s` has only a service's entries. In `u` one
     /// is a user's, and in `h` one is history.
-    async fn of(cluster: u64, first: u64, segments: &str) -> Self {
+    pub(crate) async fn of(cluster: u64, first: u64, segments: &str) -> Self {
         let (folder, cluster) = (tempfile::tempdir().unwrap(), ClusterId::new(cluster).unwrap());
         let mut sample =
             Self { folder, log: vec![0; at(first * SEGMENT).get().try_into().unwrap()] };
@@ -76,20 +75,20 @@ impl Sample {
         sample
     }
 
-    fn url(&self) -> &str {
+    pub(crate) fn url(&self) -> &str {
         self.folder.path().to_str().unwrap()
     }
 
-    async fn open(&self) -> Archive {
+    pub(crate) async fn open(&self) -> Archive {
         Archive::open(self.url()).await.unwrap()
     }
 
-    async fn expire(&self, wanted: Wanted) -> Result<(), ArchiveError> {
+    pub(crate) async fn expire(&self, wanted: Wanted) -> Result<(), ArchiveError> {
         Expiry::default().round(&self.open().await, wanted).await
     }
 
     /// Each object's ending, and the numbers of its first segment and of the one behind its last.
-    async fn objects(&self) -> String {
+    pub(crate) async fn objects(&self) -> String {
         let all = self.open().await.contents().all();
         let show = |it: &Object| {
             let ending = it.name().rsplit('.').next().unwrap().to_owned();
@@ -98,7 +97,7 @@ impl Sample {
         all.iter().map(show).collect::<Vec<_>>().join(" ")
     }
 
-    async fn assert_has(&self, archive: &Archive, ranges: &[Range<Offset>]) {
+    pub(crate) async fn assert_has(&self, archive: &Archive, ranges: &[Range<Offset>]) {
         for Range { start, end } in ranges.iter().cloned() {
             let mut found = Vec::new();
             while let next = start + Length::of(found.len())
@@ -117,7 +116,7 @@ impl Sample {
 }
 
 /// All from segment `floor` on stays, and that is also the point.
-fn wanted(floor: u64, needed: &[(u64, u64)]) -> Wanted {
+pub(crate) fn wanted(floor: u64, needed: &[(u64, u64)]) -> Wanted {
     let needed = needed.iter().map(|(from, to)| at(*from)..at(*to)).collect();
     Wanted { point: at(floor * SEGMENT), floor: at(floor * SEGMENT), needed, ..Wanted::default() }
 }
@@ -210,32 +209,6 @@ async fn tier_6_a_segment_stays_while_its_thin_copy_is_damaged() {
 }
 
 #[tokio::test]
-async fn tier_7_a_restored_log_pins_its_origin_until_it_has_taken_all_over() {
-    let (old, new) = (Sample::of(1, 0, "sssssss").await, Sample::of(2, 5, "s").await);
-    let needs = wanted(4, &[(10_000, 11_000), (30_000, 40_000)]);
-    old.expire(needs.clone()).await.unwrap();
-    let [cluster, holder] = [1, 2].map(|it| ClusterId::new(it).unwrap());
-    let origin = Origin {
-        url: old.url().to_owned(),
-        cluster,
-        from: at(10_000),
-        to: at(50_000),
-        point: at(55_000),
-    };
-    origin.pin(holder).await.unwrap();
-    Store::open(new.url()).unwrap().set_origin(&origin).await.unwrap();
-
-    old.expire(wanted(6, &[])).await.unwrap();
-    assert_eq!(old.objects().await, "gone0-1 thin1-2 gone2-3 seg3-4 seg4-5 gone5-6 seg6-7");
-    old.assert_has(&new.open().await, &needs.needed).await;
-    origin.take_over(new.url()).await.unwrap();
-    old.expire(wanted(6, &[])).await.unwrap();
-    assert_eq!(old.objects().await, "gone0-6 seg6-7");
-    assert_eq!(new.objects().await, "thin1-2 gone2-3 seg3-4 seg4-5 seg5-6");
-    old.assert_has(&new.open().await, &needs.needed).await;
-}
-
-#[tokio::test]
 async fn tier_7_nothing_expires_while_a_restore_loads_the_log() {
     let (sample, holder) = (Sample::of(1, 0, "sss").await, ClusterId::new(2).unwrap());
     let archive = sample.open().await;
@@ -245,24 +218,6 @@ async fn tier_7_nothing_expires_while_a_restore_loads_the_log() {
     archive.unpin(holder).await.unwrap();
     sample.expire(wanted(2, &[])).await.unwrap();
     assert_eq!(sample.objects().await, "gone0-2 seg2-3");
-}
-
-#[tokio::test]
-async fn tier_7_what_has_expired_for_a_later_point_is_a_hole_to_the_restored_log() {
-    let (old, new) = (Sample::of(1, 0, "sssss").await, Sample::of(2, 3, "s").await);
-    let [cluster, holder] = [1, 2].map(|it| ClusterId::new(it).unwrap());
-    let origin = Origin {
-        url: old.url().to_owned(),
-        cluster,
-        from: at(0),
-        to: at(30_000),
-        point: at(35_000),
-    };
-    origin.pin(holder).await.unwrap();
-    Store::open(new.url()).unwrap().set_origin(&origin).await.unwrap();
-    old.expire(Wanted { now: Duration::MAX, ..wanted(4, &[(0, 11_000)]) }).await.unwrap();
-    assert_eq!(new.open().await.holes(), [at(10_000)..at(30_000)]);
-    assert!(matches!(origin.take_over(new.url()).await, Err(ArchiveError::Hole { .. })));
 }
 
 fn contents(objects: &[Object]) -> Contents {

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::ops::Range;
 
-use loglog_archive::{Archive, ArchiveError};
+use loglog_archive::{Archive, ArchiveError, gaps_in};
 use loglog_client::checkpoint::{KAFKA, STREAMS};
-use loglog_client::{Client, Error};
+use loglog_client::{Client, Error, HeldCursor};
 use loglog_proto::Offset;
 use loglog_proto::limits::WRITER_MEMORY;
 use serde::Serialize;
@@ -36,8 +36,37 @@ pub struct Need {
     at_least: Vec<Range<Offset>>,
 }
 
+impl Need {
+    /// What the gateways of a running log need now.
+    pub async fn all_of(log: &Client) -> Result<Vec<Self>, Error> {
+        let mut all = Vec::new();
+        for HeldCursor { name, hold, cursor, .. } in log.holds().await?.holds {
+            let needs = of_checkpoint(log, &name, cursor).await?;
+            all.extend(needs.unwrap_or_else(|| vec![Self::unknown(&name, Offset::ZERO..hold)]));
+        }
+        Ok(all)
+    }
+
+    /// One that needs every byte of these ranges, which are in order.
+    #[must_use]
+    pub fn new(name: &str, ranges: Vec<Range<Offset>>) -> Self {
+        Self { name: name.to_owned(), at_most: ranges.clone(), at_least: ranges }
+    }
+
+    fn unknown(hold: &str, range: Range<Offset>) -> Self {
+        let name = format!("the unreadable checkpoint of {hold:?}");
+        Self { name, at_most: Vec::from_iter(std::iter::once(range)), at_least: Vec::new() }
+    }
+
+    /// The first that it may need of these `gaps`, which are in order.
+    #[must_use]
+    pub fn loss_in(&self, gaps: &[Range<Offset>]) -> Option<Loss> {
+        first_loss(gaps, self.name.clone(), &self.at_most)
+    }
+}
+
 /// The first offsets that something needs, and an archive lacks.
-#[derive(Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Loss {
     needed_by: String,
     from: Offset,
@@ -59,11 +88,18 @@ impl Loss {
     }
 }
 
-/// The offsets before the last of the `kept` ranges that lie in none of them, in order.
-fn between(mut kept: Vec<Range<Offset>>) -> Vec<Range<Offset>> {
-    kept.sort_unstable_by_key(|it| it.start);
-    let ends = [Offset::ZERO].into_iter().chain(kept.iter().map(|it| it.end));
-    ends.zip(&kept).map(|(end, next)| end..next.start).filter(|it| !it.is_empty()).collect()
+/// The first of the `gaps` that has `needed` offsets. Both lists are in order.
+fn first_loss(gaps: &[Range<Offset>], needed_by: String, needed: &[Range<Offset>]) -> Option<Loss> {
+    let overlap = |gap: &Range<Offset>| {
+        let behind = &needed[needed.partition_point(|it| it.end <= gap.start)..];
+        let within = &behind[..behind.partition_point(|it| it.start < gap.end)];
+        let (from, to) = (within.first()?.start, within.last()?.end);
+        Some(from.max(gap.start)..to.min(gap.end)).filter(|it| !it.is_empty())
+    };
+    let (first, last) = (needed.first()?.start, needed.last()?.end);
+    let mut near = gaps.iter().take_while(|it| it.start < last).filter(|it| it.end > first);
+    let Range { start: from, end: to } = near.find_map(overlap)?;
+    Some(Loss { needed_by, from, to })
 }
 
 impl Needs {
@@ -72,11 +108,7 @@ impl Needs {
         let Holds { all: holds, are_lost: has_lost_holds } = controls::holds(archive, end).await?;
         let mut of_gateways = Vec::new();
         for hold in &holds {
-            let unknown = || {
-                let name = format!("the unreadable checkpoint of {:?}", hold.name);
-                let at_most = Vec::from_iter(std::iter::once(archive.range().start..hold.offset));
-                vec![Need { name, at_most, at_least: Vec::new() }]
-            };
+            let unknown = || vec![Need::unknown(&hold.name, archive.range().start..hold.offset)];
             let needs = of_checkpoint(&archive.client(), &hold.name, hold.cursor).await?;
             of_gateways.push((hold.clone(), needs.unwrap_or_else(unknown)));
         }
@@ -103,22 +135,11 @@ impl Needs {
         damaged: &[Range<Offset>],
         kept: Vec<Range<Offset>>,
     ) -> Vec<Loss> {
-        let expired = &between(kept);
+        let last = kept.iter().map(|it| it.end).max().unwrap_or_default();
+        let expired = &gaps_in(Offset::ZERO..last, kept);
         let mut gaps = [archive.holes(), damaged.to_vec()].concat();
         gaps.push(Offset::ZERO..archive.range().start);
         gaps.sort_unstable_by_key(|it| it.start);
-        let first_loss = |gaps: &[Range<Offset>], needed_by: String, needed: &[Range<Offset>]| {
-            let overlap = |gap: &Range<Offset>| {
-                let behind = &needed[needed.partition_point(|it| it.end <= gap.start)..];
-                let within = &behind[..behind.partition_point(|it| it.start < gap.end)];
-                let (from, to) = (within.first()?.start, within.last()?.end);
-                Some(from.max(gap.start)..to.min(gap.end)).filter(|it| !it.is_empty())
-            };
-            let (first, last) = (needed.first()?.start, needed.last()?.end);
-            let mut near = gaps.iter().take_while(|it| it.start < last).filter(|it| it.end > first);
-            let Range { start: from, end: to } = near.find_map(overlap)?;
-            Some(Loss { needed_by, from, to })
-        };
         let of_holds = self.holds.iter().map(|it| {
             first_loss(
                 &gaps,
@@ -127,8 +148,7 @@ impl Needs {
             )
         });
         let of_data = self.of_gateways.iter().flat_map(|(_, needs)| needs).map(|it| {
-            let lost = first_loss(&gaps, it.name.clone(), &it.at_most);
-            lost.or_else(|| first_loss(expired, it.name.clone(), &it.at_least))
+            it.loss_in(&gaps).or_else(|| first_loss(expired, it.name.clone(), &it.at_least))
         });
         let names = self.end.saturating_back(WRITER_MEMORY)..self.end;
         let of_names = self.has_lost_holds.then(|| {

@@ -6,7 +6,6 @@
 
 use std::cell::RefCell;
 use std::convert::Infallible;
-use std::fmt::Display;
 use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -16,41 +15,38 @@ use futures_util::future::{BoxFuture, LocalBoxFuture};
 use loglog::config::ArchiveConfig;
 use loglog_actors::settings::NodeSettings;
 use loglog_actors::{Host, Part};
-use loglog_archive::{Archive, ArchiveError, Archiver, ArchiverEvent, Origin};
-use loglog_client::{Client, Offset, PartReport, Trouble};
+use loglog_archive::{ArchiveError, canonical_url, save_position};
+use loglog_cli_common::identity::sibling_url;
+use loglog_client::{Client, PartReport, Trouble};
+use loglog_proto::archives::position_name;
+use loglog_upkeep::window::Window;
 use slog::{Logger, info, warn};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::restored::ORIGIN_FILE;
+use super::restored::{ORIGIN_FILE, read_origin};
+use crate::archive::duties::{BUCKET_CHECK_INTERVAL, Duties, Filler, RECHECK_INTERVAL, Target};
 use crate::archive::{Reporter, pause_after, round_interval};
-use loglog_upkeep::read_back::ReadBack;
-use loglog_upkeep::window::{Expirer, Window};
 
 /// How late a change of the leader is noticed.
 const LEAD_POLL: Duration = Duration::from_millis(200);
 /// How long a stop waits for the last entries.
 const LAST_ROUND_MAX: Duration = Duration::from_secs(8);
-/// Between two checks of an object store that is well, since each request costs money.
-const BUCKET_CHECK_INTERVAL: Duration = Duration::from_secs(600);
-/// The same for a folder, and for an archive with a hole.
-const CHECK_INTERVAL: Duration = Duration::from_secs(30);
-/// After a store has failed its check, so that a cure soon shows.
-const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// One round of expiry may fail because a trim or another archiver has overtaken it.
-const EXPIRY_FAILURES_TOLD: u32 = 3;
 
 static LOGGER: OnceLock<Logger> = OnceLock::new();
 
 #[derive(Debug)]
 pub(super) struct Archiving {
     node: NodeSettings,
-    url: String,
+    target: Target,
     every: Duration,
-    is_folder: bool,
-    cursor: String,
-    /// `None` if nothing expires.
-    window: Option<Window>,
-    read_back: Option<Duration>,
+}
+
+/// What to do with the `url` of an archive that the log cannot continue.
+pub(crate) fn new_address(url: &str) -> String {
+    match sibling_url(url) {
+        Some(sibling) => format!("set archive.url to a new address, such as {sibling}"),
+        None => "set archive.url to a new address".to_owned(),
+    }
 }
 
 /// The archive's URL. That of a folder is its whole path.
@@ -68,42 +64,40 @@ impl Archiving {
                 "archive.url: name a folder outside data.dir, or both are lost at once".into()
             );
         }
-        let own = if is_folder { &format!("{url}@{}", node.node.id) } else { &url };
-        let cursor = Archiver::cursor_for(own);
+        let origin_file = node.data.dir.join(ORIGIN_FILE);
+        if read_origin(&origin_file)?
+            .is_some_and(|it| canonical_url(&it.url) == canonical_url(&url))
+        {
+            return Err(format!(
+                "this log was restored or recovered, and cannot continue its old archive {url}: \
+                 {}. The daemon then copies what it needs of the old one",
+                new_address(&url)
+            ));
+        }
+        let own = is_folder.then_some(node.node.id);
         let window = config.keep.map(|keep| Window {
             length: keep.max(node.keep.never_before.unwrap_or_default()),
             takes_entries: config.expire_entries,
         });
-        let (every, read_back) = (config.every, config.read_back);
-        Ok(Self { node: node.clone(), url, every, is_folder, cursor, window, read_back })
+        let target = Target {
+            cursor: position_name(&url, own),
+            url,
+            node: own,
+            origin_file: Some(origin_file),
+            window,
+            read_back: config.read_back,
+        };
+        Ok(Self { node: node.clone(), target, every: config.every })
     }
 
     fn is_due(&self, host: &Host) -> bool {
-        self.is_folder || host.leads()
+        self.target.is_folder() || host.leads()
     }
 
     async fn until_due_is(&self, wanted: bool, host: &Host) {
         while self.is_due(host) != wanted {
             sleep(LEAD_POLL).await;
         }
-    }
-
-    /// After a restore, it first tells the archive which older segments it must take over.
-    async fn open(&self, log: &Client) -> Result<Archiver, ArchiveError> {
-        let mut archiver = Archiver::new(log.clone(), &self.url, Some(self.cursor.clone())).await?;
-        let file = self.node.data.dir.join(ORIGIN_FILE);
-        let unusable = |why: &dyn Display| {
-            let why = format!("{}, which names its origin, cannot be used: {why}", file.display());
-            ArchiveError::Unusable { url: self.url.clone(), why }
-        };
-        if file.exists() {
-            let text = std::fs::read(&file).map_err(|it| unusable(&it))?;
-            archiver
-                .set_origin(&serde_json::from_slice(&text).map_err(|it| unusable(&it))?)
-                .await?;
-            std::fs::remove_file(&file).map_err(|it| unusable(&it))?;
-        }
-        Ok(archiver)
     }
 
     /// Tries the store while another node fills it.
@@ -113,7 +107,7 @@ impl Archiving {
             while !host.follows() {
                 sleep(LEAD_POLL).await;
             }
-            let why = match async { self.open(log).await?.try_store().await }.await {
+            let why = match async { self.target.archiver(log).await?.try_store().await }.await {
                 // The node's own health tells that.
                 Err(ArchiveError::Log(_)) => {
                     sleep(LEAD_POLL).await;
@@ -139,93 +133,9 @@ impl Archiving {
         }
     }
 
-    /// Looks for objects that the archive has lost, and reads some back. A store that fails is the
-    /// rounds' to tell.
-    async fn audit(&self, log: &Client, reporter: &Reporter) -> Infallible {
-        let (mut read_back, mut is_lacking, mut is_damaged) =
-            (ReadBack::new(self.read_back), false, false);
-        loop {
-            let mut listed = None;
-            let holes = async { Some(listed.insert(Archive::open(&self.url).await.ok()?).holes()) };
-            let has_hole = reporter.audit(holes).await;
-            match listed.as_ref().map(|it| it.range().start) {
-                Some(Offset::ZERO) => is_lacking = reporter.note_start(Offset::ZERO, None),
-                // Asked after the listing, since holds only move forward.
-                Some(start) if let Ok(holds) = log.holds().await => {
-                    is_lacking = reporter.note_start(start, holds.holds.first());
-                }
-                _ => {}
-            }
-            if let Some(archive) = listed
-                && let Ok(damage) = read_back.round(&archive).await
-            {
-                reporter.note_damage(&damage);
-                is_damaged = !damage.is_empty();
-            }
-            let is_soon = has_hole || is_lacking || is_damaged || self.is_folder;
-            let pause = if is_soon { CHECK_INTERVAL } else { BUCKET_CHECK_INTERVAL };
-            sleep(self.read_back.map_or(pause, |period| pause.min(period / 8))).await;
-        }
-    }
-
-    /// Deletes what no restore within the window needs.
-    async fn expire(&self, log: &Client, reporter: &Reporter) -> Infallible {
-        let Some(window) = self.window else { std::future::pending().await };
-        // The first round refuses another log's archive, and tells a new one of its origin.
-        while !reporter.has_archived() {
-            sleep(LEAD_POLL).await;
-        }
-        let (mut expirer, mut failures) = (Expirer::new(window), 0);
-        loop {
-            let overdue = async {
-                sleep(window.round_max()).await;
-                reporter.note_slow_expiry(window.round_max());
-                std::future::pending().await
-            };
-            let error = tokio::select! {
-                biased;
-                ended = expirer.round(log, &self.url) => ended.err(),
-                never = overdue => never,
-            };
-            failures = if error.is_some() { failures + 1 } else { 0 };
-            reporter.note_expiry(error.as_ref().filter(|_| failures >= EXPIRY_FAILURES_TOLD));
-            // A round may download much before it fails, so a lasting failure slows the attempts.
-            let retry = (failures > 0).then(|| CHECK_INTERVAL.saturating_mul(failures));
-            sleep(window.pause().min(retry.unwrap_or(Duration::MAX))).await;
-        }
-    }
-
-    /// Completes the archive of a restored log, and has status name its origin until then.
-    async fn inherit(&self, reporter: &Reporter) -> Infallible {
-        while self.node.data.dir.join(ORIGIN_FILE).exists() {
-            reporter.note_origin(Some("the old archive"), None);
-            sleep(LEAD_POLL).await;
-        }
-        let mut failure = None;
-        loop {
-            match Origin::of(&self.url).await {
-                Ok(None) => break,
-                Ok(Some(origin)) => {
-                    reporter.note_origin(Some(&origin.url), failure.as_ref());
-                    // The newest entries come first, and the copies must join them.
-                    while !reporter.has_archived() {
-                        sleep(LEAD_POLL).await;
-                    }
-                    let Err(error) = origin.take_over(&self.url).await else { break };
-                    reporter.note_origin(Some(&origin.url), Some(&*failure.insert(error)));
-                }
-                // The rounds tell of a store that fails.
-                Err(_) => {}
-            }
-            sleep(RECHECK_INTERVAL).await;
-        }
-        reporter.note_origin(None, None);
-        std::future::pending().await
-    }
-
-    /// Archives until an error comes that waiting does not cure.
-    async fn fill(&self, log: &Client, reporter: &Reporter, host: &Host) -> ArchiveError {
-        let (mut archiver, told) = (None, RefCell::new(String::new()));
+    /// Archives until an error comes that waiting does not cure, and says what to do.
+    async fn fill(&self, duties: &Duties<'_>, filler: &mut Filler, host: &Host) -> String {
+        let told = RefCell::new(String::new());
         let warn = |text: String| {
             if told.replace(text.clone()) != text {
                 warn!(host.log, "{}", text);
@@ -233,40 +143,33 @@ impl Archiving {
         };
         let tell = |event| {
             host.note_started();
-            reporter.note(&event);
             crate::archive::warning(&event).into_iter().for_each(warn);
         };
         loop {
             let began = Instant::now();
-            let round = async {
-                match &mut archiver {
-                    Some(archiver) => archiver,
-                    none => none.insert(self.open(log).await?),
-                }
-                .round(tell)
-                .await
-            };
-            match reporter.watch(round).await {
+            match duties.round(filler, tell).await {
                 Ok(_) => {
                     host.note_started();
                     sleep_until(began + round_interval(self.every)).await;
                 }
+                Err(error @ ArchiveError::OtherHistory { .. }) => {
+                    return format!("{error}: {}", new_address(&self.target.url));
+                }
                 Err(error) => {
-                    let Some(pause) = pause_after(&error) else { return error };
+                    let Some(pause) = pause_after(&error) else { return error.cause() };
                     warn(format!("{error}; trying again"));
                     sleep(pause).await;
                 }
             }
         }
     }
+}
 
-    /// Takes what the gateways have acknowledged while they drained.
-    async fn finish(&self, log: &Client, host: &Host) {
-        let round = async { self.open(log).await?.round(|_: ArchiverEvent| {}).await };
-        match timeout(LAST_ROUND_MAX, round).await {
-            Ok(Ok(end)) => info!(host.log, "archived the log"; "end" => end.get()),
-            _ => warn!(host.log, "stopping before the last entries are archived"),
-        }
+/// Takes what the gateways have acknowledged while they drained.
+async fn finish(duties: &Duties<'_>, filler: &mut Filler, host: &Host) {
+    match timeout(LAST_ROUND_MAX, duties.round(filler, drop)).await {
+        Ok(Ok(end)) => info!(host.log, "archived the log"; "end" => end.get()),
+        _ => warn!(host.log, "stopping before the last entries are archived"),
     }
 }
 
@@ -283,11 +186,15 @@ impl Part for Archiving {
         true
     }
 
+    fn position(&self) -> Option<&str> {
+        Some(&self.target.cursor)
+    }
+
     fn find_earlier_log(&self) -> LocalBoxFuture<'_, Result<Option<String>, String>> {
         Box::pin(async move {
             let has_archive =
-                loglog_archive::has_archive(&self.url).await.map_err(|it| it.cause())?;
-            Ok(has_archive.then(|| format!("the archive {}", self.url)))
+                loglog_archive::has_archive(&self.target.url).await.map_err(|it| it.cause())?;
+            Ok(has_archive.then(|| format!("the archive {}", self.target.url)))
         })
     }
 
@@ -296,7 +203,7 @@ impl Part for Archiving {
         Box::pin(async move {
             let Ok(builder) = super::builder(&self.node, &host) else { return };
             // If this fails, the first round saves the cursor, or says why it cannot.
-            let _ = super::client(builder, &host).cursor(&self.cursor).await;
+            let _ = save_position(&super::client(builder, &host), &self.target.cursor).await;
         })
     }
 
@@ -320,23 +227,21 @@ impl Part for Archiving {
                     never = self.stand_by(&log, &host) => match never {},
                 }
                 host.note_trouble(None);
-                let own = PartReport::new(&self.cursor, format!("of node {}", host.node));
-                let reporter = Reporter::new(own, self.every);
+                let own = PartReport::new(&self.target.cursor, format!("of node {}", host.node));
+                let duties = Duties::new(&log, &self.target, Reporter::new(own, self.every));
+                let mut filler = Filler::default();
                 let ended = tokio::select! {
                     biased;
                     () = stop.clone() => Some(Ok(())),
-                    error = self.fill(&log, &reporter, &host) => Some(Err(error.cause())),
-                    never = self.audit(&log, &reporter) => match never {},
-                    never = self.expire(&log, &reporter) => match never {},
-                    never = self.inherit(&reporter) => match never {},
-                    never = reporter.run(&log) => match never {},
+                    why = self.fill(&duties, &mut filler, &host) => Some(Err(why)),
+                    never = duties.beside_rounds() => match never {},
                     () = self.until_due_is(false, &host) => None,
                 };
                 if ended == Some(Ok(())) {
-                    self.finish(&log, &host).await;
+                    finish(&duties, &mut filler, &host).await;
                 }
                 if let Some(ended) = ended {
-                    reporter.stop(&log).await;
+                    duties.reporter.stop(&log).await;
                     return ended;
                 }
             }

@@ -1,7 +1,7 @@
 //! What `loglogd` runs beside its node. Each part is a client, with the node's id, folder,
 //! certificates and access file.
 
-mod archive;
+pub(crate) mod archive;
 #[cfg(feature = "gateways")]
 mod gateways;
 pub(crate) mod restored;
@@ -20,7 +20,7 @@ use loglog_client::{Client, ClientBuilder, LocalEndpoint, LocalNode, LocalSocket
 pub fn of(effective: &Effective) -> Result<Vec<Arc<dyn Part>>, String> {
     let (node, config) = (&effective.config.settings, &effective.parts);
     let mut parts = Vec::<Arc<dyn Part>>::new();
-    if let Some(restored) = restored::Restored::find(node) {
+    if let Some(restored) = restored::Restored::find(node, !config.archive.url.is_empty()) {
         parts.push(Arc::new(restored));
     }
     if !config.archive.url.is_empty() {

@@ -32,6 +32,7 @@ fn no_command_ends_at_a_time_that_a_clock_jump_has_made_ambiguous() {
     for line in [
         format!("read --until=-30m --endpoints {at}"),
         format!("read --until=-30m {data}"),
+        format!("restore {url} {restored} --until=-30m"),
         format!("copy {at} {} --filter-time=..-30m", target.address()),
     ] {
         let said = ends_with(1, &mut command(&line));

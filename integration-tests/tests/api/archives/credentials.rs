@@ -85,7 +85,7 @@ fn a_cursor_that_is_named_after_such_a_url_hides_it_until_the_archiver_releases_
     ends_with(0, &mut bucket.command(&format!("archive s3://b/log --endpoints {at}")));
     run!(0, "names release archive/gs://… --endpoints {at}");
     let names: Vec<_> = block_on(log.names()).unwrap().into_iter().map(|it| it.name).collect();
-    assert_eq!(names, ["archive/s3://b/log"]);
+    assert_eq!(names, ["archived-once/s3://b/log"]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod copy;
 mod credentials;
 mod expiry;
 mod first_start;
+mod last_copy;
 mod new_cluster;
 mod positions;
 mod readers;

@@ -252,6 +252,12 @@ fn an_idle_round_asks_nothing_and_a_busy_one_lists_no_old_segment() {
 
     let archiver = Running::start(&mut archive(&bucket, node.address(), "--every 100ms"));
     has_reached(&bucket, append(&log, 200..210));
+    until("its first check has listed all", DEADLINE, || {
+        block_on(log.parts())
+            .unwrap()
+            .iter()
+            .any(|it| it.report.summary.contains("a restore reaches"))
+    });
     let first = bucket.keys(".seg").remove(0);
     bucket.state().listed.clear();
     has_reached(&bucket, append(&log, 210..400));
