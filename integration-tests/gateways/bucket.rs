@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -39,13 +40,15 @@ pub(crate) const VARIABLES: [(&str, &str); 5] = [
 const PAGE_KEYS: usize = 200;
 
 type Answer = Response<Full<Bytes>>;
+type Objects = BTreeMap<String, Bytes>;
 
 /// Its objects outlive its server.
 #[derive(Clone)]
 pub(crate) struct Bucket {
     pub(crate) machine: Machine,
-    pub(crate) objects: Rc<RefCell<BTreeMap<String, Bytes>>>,
+    pub(crate) objects: Rc<RefCell<Objects>>,
     pub(crate) mood: Rc<Cell<Mood>>,
+    pub(crate) faults: Rc<RefCell<Faults>>,
     /// How many it has received.
     pub(crate) requests: Rc<Cell<u64>>,
     chance: Rc<RefCell<StdRng>>,
@@ -62,6 +65,74 @@ pub(crate) enum Mood {
     Mute,
 }
 
+/// What is wrong with its answers.
+#[derive(Debug, Default)]
+pub(crate) struct Faults {
+    /// It strikes the keys with this prefix.
+    pub(crate) outage: Option<(String, Outage)>,
+    /// By key. The sound object stays behind its harm, which ends if the object is replaced.
+    pub(crate) harms: BTreeMap<String, Harm>,
+    /// The next upload to one of these keys is acknowledged, and stored with a wrong byte.
+    pub(crate) spoils: Option<Range<String>>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Outage {
+    /// A proxy answers 404, without S3's code for a missing key.
+    NotFound,
+    Denied,
+    /// These objects stand in for the real ones, as on a bare mount point, and go with the outage.
+    Empty(Objects),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Harm {
+    /// The byte at this position is wrong.
+    Rotten(usize),
+    /// It is listed, and cannot be read.
+    Cold,
+}
+
+impl Faults {
+    fn answer(&mut self, objects: &mut Objects, head: &Parts, mut body: Bytes) -> Answer {
+        let key = key_of(head);
+        let place = parameter(head, "prefix").unwrap_or_else(|| key.to_owned());
+        match self.outage.as_mut().filter(|(prefix, _)| place.starts_with(prefix)) {
+            Some((_, Outage::NotFound)) => return respond(404, "404 page not found"),
+            Some((_, Outage::Denied)) => return refuse(403, "AccessDenied"),
+            Some((_, Outage::Empty(others))) => return answer(others, head, body),
+            None => {}
+        }
+        match (head.method.as_str(), self.harms.get(key), objects.get(key)) {
+            ("GET", Some(Harm::Cold), Some(_)) => return refuse(403, "InvalidObjectState"),
+            ("GET", Some(Harm::Rotten(at)), Some(sound)) => {
+                return answer(
+                    &mut [(key.to_owned(), with_wrong_byte(sound, *at))].into(),
+                    head,
+                    body,
+                );
+            }
+            ("PUT", ..)
+                if !body.is_empty() && self.spoils.take_if(|it| it.contains(&place)).is_some() =>
+            {
+                body = with_wrong_byte(&body, body.len() / 2);
+            }
+            _ => {}
+        }
+        let answer = answer(objects, head, body);
+        if answer.status().is_success() && !head.method.is_safe() {
+            self.harms.remove(key);
+        }
+        answer
+    }
+}
+
+pub(crate) fn with_wrong_byte(sound: &[u8], at: usize) -> Bytes {
+    let mut rotten = sound.to_vec();
+    rotten[at] ^= 1;
+    rotten.into()
+}
+
 impl Bucket {
     pub(crate) fn new(world: &World) -> Self {
         let (machine, chance) = (world.machine(ADDRESS.into()), world.chance("bucket"));
@@ -69,6 +140,7 @@ impl Bucket {
             machine,
             objects: Rc::default(),
             mood: Rc::default(),
+            faults: Rc::default(),
             requests: Rc::default(),
             chance: Rc::new(chance.into()),
         }
@@ -97,8 +169,8 @@ impl Bucket {
         self.requests.update(|it| it + 1);
         let (head, body) = request.into_parts();
         let body = body.collect().await.map_err(io::Error::other)?.to_bytes();
-        let objects = Rc::clone(&self.objects);
-        let carry_out = move || answer(&mut objects.borrow_mut(), &head, body);
+        let (objects, faults) = (Rc::clone(&self.objects), Rc::clone(&self.faults));
+        let carry_out = move || faults.borrow_mut().answer(&mut objects.borrow_mut(), &head, body);
         let draw = |end: u64| self.chance.borrow_mut().random_range(0..end);
         match self.mood.get() {
             Mood::Slow if draw(4) == 0 => {
@@ -116,11 +188,21 @@ impl Bucket {
     }
 }
 
-fn answer(objects: &mut BTreeMap<String, Bytes>, head: &Parts, body: Bytes) -> Answer {
-    let key = head.uri.path().strip_prefix("/bucket/").unwrap_or_default();
+fn key_of(head: &Parts) -> &str {
+    head.uri.path().strip_prefix("/bucket/").unwrap_or_default()
+}
+
+fn parameter(head: &Parts, name: &str) -> Option<String> {
+    let found =
+        head.uri.query()?.split('&').find_map(|it| it.strip_prefix(name)?.strip_prefix('='));
+    found.map(|it| it.replace("%2F", "/"))
+}
+
+fn answer(objects: &mut Objects, head: &Parts, body: Bytes) -> Answer {
+    let key = key_of(head);
     let header = |name| head.headers.get(name).map(|it| it.to_str().unwrap());
     match (head.method.as_str(), objects.get(key)) {
-        ("GET", _) if key.is_empty() => respond(200, list(objects, head.uri.query().unwrap())),
+        ("GET", _) if key.is_empty() => respond(200, list(objects, head)),
         ("PUT", Some(_)) if header("if-none-match").is_some() => refuse(412, "PreconditionFailed"),
         ("PUT", _) => {
             objects.insert(key.to_owned(), body);
@@ -172,11 +254,8 @@ fn part(object: &Bytes, range: &str) -> Answer {
     answer
 }
 
-fn list(objects: &BTreeMap<String, Bytes>, query: &str) -> String {
-    let value = |name| {
-        let found = query.split('&').find_map(|it| it.strip_prefix(name)?.strip_prefix('='));
-        found.map(|it| it.replace("%2F", "/"))
-    };
+fn list(objects: &Objects, head: &Parts) -> String {
+    let value = |name| parameter(head, name);
     let after = value("continuation-token").or_else(|| value("start-after")).unwrap_or_default();
     let prefix = value("prefix").unwrap_or_default();
     let keys = objects.iter().filter(|(key, _)| key.starts_with(&prefix) && **key > after);

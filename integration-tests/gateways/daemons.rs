@@ -4,10 +4,13 @@
 //! own folder.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
 use loglog::config::Sources;
+use loglog_actors::Part;
+use loglog_actors::settings::NodeSettings;
 use loglog_client::Length;
 use loglog_sim::World;
 use loglog_sim::cluster::{SimulatedNode, node_address};
@@ -35,15 +38,34 @@ pub(crate) fn cluster(world: &World, shape: &Shape) -> Cluster {
 }
 
 fn daemon(world: &World, shape: &Shape, id: u32) -> SimulatedNode {
+    SimulatedNode::new(world, id, shape.daemons, |options| {
+        options.settings.segment.bytes_max = Length::new(shape.scale * SEGMENT);
+        options.settings.data.free_min = Length::new(FREE_MIN);
+        options.settings.keep.bytes_max = shape.keep.map(Length::new);
+        // An archive's position must outlast this, unlike a reader's cursor.
+        options.settings.keep.hold_max = Duration::from_secs(2);
+        options.settings.network.threads = 1;
+        if id == RESTORED {
+            (options.settings.cluster, options.settings.node) = Default::default();
+        }
+        let url = if id == RESTORED { bucket::RESTORED_URL } else { bucket::URL };
+        options.parts = parts(&options.settings, shape, id, url);
+    })
+}
+
+/// The parts of daemon `id`, whose archive lies at `url` if it has one.
+pub(crate) fn parts(node: &NodeSettings, shape: &Shape, id: u32, url: &str) -> Vec<Arc<dyn Part>> {
     let mut set = vec![
         "access.open=true".to_owned(),
         "network.threads=1".to_owned(),
-        format!("kafka.listen={}", address(id, KAFKA_PORT)),
-        format!("streams.listen={}", address(id, HTTP_PORT)),
         format!("debug.cleaner_unit={}", shape.scale * UNIT),
     ];
+    for (name, port) in [("kafka", KAFKA_PORT), ("streams", HTTP_PORT)] {
+        if shape.gateways.contains(&port) {
+            set.push(format!("{name}.listen={}", address(id, port)));
+        }
+    }
     if shape.has_archive {
-        let url = if id == RESTORED { bucket::RESTORED_URL } else { bucket::URL };
         set.extend([format!("archive.url={url}"), "archive.serve=true".to_owned()]);
         set.push(format!("archive.every={}s", shape.every.as_secs()));
     }
@@ -53,30 +75,22 @@ fn daemon(world: &World, shape: &Shape, id: u32) -> SimulatedNode {
     }
     let sources = Sources { file: None, environment: Some(Default::default()), set };
     let mut effective = sources.load().unwrap();
-    SimulatedNode::new(world, id, shape.daemons, |options| {
-        options.settings.segment.bytes_max = Length::new(shape.scale * SEGMENT);
-        options.settings.data.free_min = Length::new(FREE_MIN);
-        options.settings.keep.bytes_max = shape.keep.map(Length::new);
-        options.settings.network.threads = 1;
-        if id == RESTORED {
-            (options.settings.cluster, options.settings.node) = Default::default();
-        }
-        effective.config.settings = options.settings.clone();
-        effective.config.settings.data.dir = folder(id as usize - 1);
-        options.parts = loglog_cli::parts::of(&effective).unwrap();
-    })
+    effective.config.settings = node.clone();
+    effective.config.settings.data.dir = folder(id as usize - 1);
+    loglog_cli::parts::of(&effective).unwrap()
 }
 
 /// The only daemon of a restored log, which does not run yet, and the folder of its parts.
 pub(crate) fn restored(world: &World, shape: &Shape) -> (SimulatedNode, PathBuf) {
     let folder = folder(RESTORED as usize - 1);
     fs::create_dir_all(&folder).unwrap();
-    // As `loglog restore --config` leaves it, so that the old archive's cursor is released.
+    // As `loglog restore --config` leaves it.
     fs::write(folder.join("restored"), "").unwrap();
     (daemon(world, shape, RESTORED), folder)
 }
 
-fn folder(at: usize) -> PathBuf {
+/// Where the parts of a daemon keep their files.
+pub(crate) fn folder(at: usize) -> PathBuf {
     format!("daemon-{}", at + 1).into()
 }
 

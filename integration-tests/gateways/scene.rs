@@ -7,15 +7,15 @@ use std::time::Duration;
 use loglog_client::{Client, Holds};
 use loglog_sim::cluster::{client_machine, endpoints};
 use loglog_sim::faults::{Cluster, RESTART, Undo};
-use loglog_sim::{Process, World};
+use loglog_sim::{Machine, Process, World};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::bucket::Bucket;
 use crate::clients::kafka::{Link, Target};
 use crate::clients::{Caller, http};
-use crate::daemons::{self, HTTP_PORT, KAFKA_PORT};
+use crate::daemons;
 use crate::model::{Checked, Model};
-use crate::shape::{FREE_MIN, Shape};
+use crate::shape::{FREE_MIN, SEGMENT, Shape};
 
 /// Within this, daemons without faults must do what they are asked.
 pub(crate) const CALM_MAX: Duration = Duration::from_secs(120);
@@ -35,8 +35,13 @@ pub(crate) struct Scene {
 
 struct Running {
     name: String,
-    address: IpAddr,
+    machine: Machine,
     process: Process<Checked>,
+}
+
+/// A client of so many daemons. It stays with the first log that it finds there.
+pub(crate) fn connect(daemons: u32) -> Client {
+    Client::builder().endpoints(endpoints(1..=daemons)).connect_lazily().unwrap()
 }
 
 impl Scene {
@@ -46,10 +51,7 @@ impl Scene {
         let mut scene = Self {
             cluster: daemons::cluster(&world, &shape),
             bucket: Bucket::new(&world),
-            log: Client::builder()
-                .endpoints(endpoints(1..=shape.daemons))
-                .connect_lazily()
-                .unwrap(),
+            log: connect(shape.daemons),
             world,
             shape,
             model: Rc::new(Model { daemons: shape.daemons, ..Model::default() }),
@@ -98,11 +100,17 @@ impl Scene {
         self.started += 1;
         let machine = client_machine(&self.world, self.started);
         let process = machine.run(client(self.caller(name)));
-        self.clients.push(Running { name: name.to_owned(), address: machine.address(), process });
+        self.clients.push(Running { name: name.to_owned(), machine, process });
+    }
+
+    pub(crate) async fn kill_clients(&mut self) {
+        for client in self.clients.drain(..) {
+            client.machine.kill().await;
+        }
     }
 
     pub(crate) fn client_addresses(&self) -> Vec<IpAddr> {
-        self.clients.iter().map(|it| it.address).collect()
+        self.clients.iter().map(|it| it.machine.address()).collect()
     }
 
     /// Lets time pass, and fails as soon as a client or a daemon does.
@@ -174,7 +182,7 @@ impl Scene {
     /// The first thing that a gateway or the leader's status has to report.
     pub(crate) async fn trouble(&self) -> Option<String> {
         for id in 1..=self.shape.daemons {
-            for port in [KAFKA_PORT, HTTP_PORT] {
+            for &port in self.shape.gateways {
                 let said = http::health(id, port).await;
                 if said != "ready" {
                     return Some(format!("{} says: {said}", daemons::address(id, port)));
@@ -193,11 +201,22 @@ impl Scene {
         holds.map_err(|why| format!("stuck: the log tells no holds: {why}"))
     }
 
+    /// Whether the disks may refuse a write of one segment.
+    pub(crate) fn is_full(&self, holds: &Holds) -> bool {
+        let reserve = holds.holds.iter().map(|it| it.reserve_bytes).max().unwrap_or(0);
+        holds.free_bytes <= reserve + self.shape.scale * SEGMENT
+    }
+
     /// For a violation's text.
     pub(crate) async fn describe(&self) -> String {
-        let (kafka, http) = (http::health(1, KAFKA_PORT).await, http::health(1, HTTP_PORT).await);
         let log = self.holds().await.map(|it| Self::describe_log(&it));
-        format!("{}. Kafka: {kafka}. HTTP: {http}", log.unwrap_or_else(|it| it))
+        let mut told = vec![log.unwrap_or_else(|it| it)];
+        for &port in self.shape.gateways {
+            told.push(format!("Port {port}: {}", http::health(1, port).await));
+        }
+        let status = self.log.status_with_troubles().await;
+        told.extend(status.into_iter().flat_map(|it| it.1).map(|it| format!("Status: {it}")));
+        told.join(". ")
     }
 
     pub(crate) fn describe_log(holds: &Holds) -> String {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rand::Rng;
 use rand::rngs::StdRng;
 
-use crate::daemons;
+use crate::daemons::{self, HTTP_PORT, KAFKA_PORT};
 
 pub(crate) const UNIT: u64 = 64 << 10;
 pub(crate) const SEGMENT: u64 = UNIT / 4;
@@ -21,6 +21,8 @@ const BESIDE_COLD: u64 = 48;
 pub(crate) struct Shape {
     /// Their ids begin with 1.
     pub(crate) daemons: u32,
+    /// The ports of each daemon's gateways.
+    pub(crate) gateways: &'static [u16],
     /// The cleaner's unit, and the nodes' segments, are so many times [`UNIT`] and [`SEGMENT`].
     pub(crate) scale: u64,
     /// The endless topic and the endless stream have so many bytes before the first fault.
@@ -43,6 +45,7 @@ impl Shape {
         let disks = disks.map(|units| units * UNIT);
         Self {
             daemons: daemons::COUNT,
+            gateways: &[KAFKA_PORT, HTTP_PORT],
             scale: 1,
             cold_topic: 0,
             cold_stream: 0,
@@ -64,6 +67,7 @@ impl Shape {
         let least = if chance.random() { needed * 5 / 4 } else { needed * 6 };
         Self {
             daemons: daemons::COUNT,
+            gateways: &[KAFKA_PORT, HTTP_PORT],
             scale: 1,
             cold_topic: cold_topic * UNIT,
             cold_stream: cold_stream * UNIT,

@@ -106,6 +106,11 @@ impl SimulatedNode {
         self.options.settings.cluster.nodes = (1..).take(nodes).map(cluster_node).collect();
     }
 
+    /// Changes its options from its next start on.
+    pub fn adjust(&mut self, adjust: impl FnOnce(&mut NodeOptions)) {
+        adjust(&mut self.options);
+    }
+
     /// How long the node takes for one of Raft's ticks from its next start on: a clock of its own.
     pub const fn set_tick(&mut self, tick: Duration) {
         self.options.settings.raft.tick = tick;

@@ -34,6 +34,7 @@ pub(crate) struct Link {
     target: Target,
     /// After this time it gives a request up, and closes its connection.
     patience: Duration,
+    backoff: Duration,
     socket: Option<Socket>,
     /// The gateway of the last request.
     pub(crate) at: u32,
@@ -82,7 +83,14 @@ async fn exchange<R: Request>(
 impl Link {
     pub(crate) const fn new(caller: Caller, target: Target, patience_s: u64) -> Self {
         let patience = Duration::from_secs(patience_s);
-        Self { caller, target, patience, socket: None, at: 0, refusals: 0 }
+        Self { caller, target, patience, backoff: BACKOFF, socket: None, at: 0, refusals: 0 }
+    }
+
+    /// Repeats requests only after so many seconds, since a long outage would else take much
+    /// processor time.
+    pub(crate) const fn with_backoff(mut self, seconds: u64) -> Self {
+        self.backoff = Duration::from_secs(seconds);
+        self
     }
 
     async fn open(&mut self) -> Option<Socket> {
@@ -121,7 +129,7 @@ impl Link {
     /// The next request looks for its gateway again.
     pub(crate) async fn back_off(&mut self) {
         self.socket = None;
-        sleep(BACKOFF).await;
+        sleep(self.backoff).await;
     }
 
     /// Repeats the request until its answer has no error, or one that repeats do not cure.

@@ -6,16 +6,17 @@ use std::rc::Rc;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
+use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::{
-    FetchRequest, InitProducerIdRequest, ProduceRequest, ProduceResponse,
+    FetchRequest, InitProducerIdRequest, ListOffsetsRequest, ProduceRequest, ProduceResponse,
 };
 use kafka_protocol::records::Record;
 use rand::Rng;
 use rand::seq::IndexedRandom as _;
 
 use super::kafka::{Link, topic};
-use crate::model::{Checked, Lifetime, Partition, number_of, require};
+use crate::model::{Checked, Lifetime, Partition, Progress, number_of, require};
 use crate::wire::{self, make};
 
 /// The first version in which a Produce joins its transaction by itself.
@@ -50,6 +51,27 @@ impl Producer {
         let told = link.insist(4, &request, |it| it.error_code).await;
         let id = told.map_err(|code| format!("refused: an id, with {code:?}"))?.producer_id.0;
         Ok(Self { link, partition, id, sequence: 0 })
+    }
+
+    /// Goes on in a restored log, which may have more than the acknowledged records.
+    pub(crate) async fn resume(mut link: Link, partition: Rc<Partition>) -> Checked<Self> {
+        let latest =
+            make!(ListOffsetsPartition { partition_index: partition.index, timestamp: -1_i64 });
+        let wanted =
+            make!(ListOffsetsTopic { name: topic(partition.topic), partitions: vec![latest] });
+        let request = make!(ListOffsetsRequest { topics: vec![wanted] });
+        let answer = link.insist(6, &request, |it| it.topics[0].partitions[0].error_code).await;
+        let (name, Progress { acknowledged, sent }) = (partition.name(), &partition.progress);
+        let answer = answer.map_err(|code| format!("lost: {name}, with {code:?}"))?;
+        let end = answer.topics[0].partitions[0].offset;
+        require!(
+            end >= acknowledged.get(),
+            "lost: {name} ends at {end}, not {}",
+            acknowledged.get()
+        );
+        acknowledged.set(end);
+        sent.set(end);
+        Self::open(link, partition).await
     }
 
     /// Repeats a batch of so many records until it is acknowledged.
@@ -124,7 +146,7 @@ pub(crate) async fn fetch(
 }
 
 /// Returns the offsets of the records that one answer has, or `None` if retention has passed.
-async fn fetch_checked(
+pub(crate) async fn fetch_checked(
     link: &mut Link,
     partition: &Partition,
     offset: i64,

@@ -12,21 +12,21 @@ use std::time::Duration;
 use loglog_archive::{Archive, Archiver, Origin};
 use loglog_client::{Client, Offset, Severity};
 use loglog_sim::World;
-use loglog_sim::cluster::{DATA_DIR, SimulatedNode, endpoints};
+use loglog_sim::cluster::{DATA_DIR, SimulatedNode};
 use loglog_upkeep::window::{Expirer, Window};
 use rand::Rng;
 use rand::seq::IndexedRandom as _;
 use tokio::time::{Instant, sleep};
 
 use super::{ENDLESS, partition};
-use crate::bucket::{Mood, RESTORED_URL, URL};
+use crate::bucket::{Mood, RESTORED_URL, URL, with_wrong_byte};
 use crate::clients::kafka::{Link, Target};
 use crate::clients::records::{self, Producer};
 use crate::clients::{Caller, streams};
 use crate::daemons::{self, RESTORED};
 use crate::faults::Weather;
 use crate::model::{Checked, Lifetime, Partition, Progress, Stream, require};
-use crate::scene::Scene;
+use crate::scene::{Scene, connect};
 use crate::shape::{HOT_BYTES, SEGMENT, Shape, UNIT};
 
 /// The topic that is deleted and purged soon after the drill's point, so that only that needs it.
@@ -35,10 +35,6 @@ const DOOMED: &str = "doomed";
 struct Data {
     partitions: Vec<Rc<Partition>>,
     stream: Rc<Stream>,
-}
-
-fn connect(caller: &Caller) -> Client {
-    Client::builder().endpoints(endpoints(1..=caller.model.daemons)).connect_lazily().unwrap()
 }
 
 pub(super) async fn tell(world: World, time: Duration) -> Checked<String> {
@@ -188,7 +184,7 @@ impl Data {
 
 /// Archives and expires from another machine, as a leader does that does not know of its successor.
 async fn compete(mut caller: Caller, length: Duration) -> Checked {
-    let (log, mut archiver) = (connect(&caller), None);
+    let (log, mut archiver) = (connect(caller.model.daemons), None);
     let mut expirer = Expirer::new(Window { length, takes_entries: false });
     while caller.goes_on(4000).await {
         if archiver.is_none() {
@@ -225,7 +221,7 @@ async fn drill(
     is_done: &Cell<bool>,
 ) -> Checked {
     sleep(storm.mul_f64(caller.chance.random_range(0.5..1.0))).await;
-    let (log, mut has_doomed) = (connect(&caller), true);
+    let (log, mut has_doomed) = (connect(caller.model.daemons), true);
     let (then, has_doomed) = loop {
         let began = Instant::now();
         let Some((end, then)) = data.take_point(&log).await else {
@@ -293,9 +289,8 @@ async fn harm_an_object(scene: &mut Scene) -> Checked<&'static str> {
     let Some(name) = names.choose(&mut scene.cluster.chance) else { return Ok("no harm") };
     let (sound, rots) = (objects.borrow_mut().remove(name).unwrap(), scene.cluster.chance.random());
     if rots {
-        let mut rotten = sound.to_vec();
-        rotten[scene.cluster.chance.random_range(0..sound.len())] ^= 1;
-        objects.borrow_mut().insert(name.clone(), rotten.into());
+        let at = scene.cluster.chance.random_range(0..sound.len());
+        objects.borrow_mut().insert(name.clone(), with_wrong_byte(&sound, at));
     }
     scene.tell(&format!("harm: {name}, rots: {rots}"));
     let is_unneeded = async || {

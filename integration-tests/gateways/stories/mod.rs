@@ -1,6 +1,7 @@
 //! What happens in a run.
 
 mod expiry;
+mod last_copy;
 mod pace;
 mod space;
 mod storm;
@@ -24,6 +25,8 @@ pub(crate) enum Story {
     Tier,
     /// The archive expires through all kinds of faults, beside a second archiver and a restored log
     Expiry,
+    /// The store fails in all ways beside trims, backups, recoveries and restores
+    LastCopy,
     /// Daemons stand still in turn, while the others copy and trim
     Thaw,
     /// A pass of compaction is due on a disk that is three quarters full
@@ -49,6 +52,7 @@ impl Story {
             Self::Storm => storm::tell(world, time).await,
             Self::Tier => storm::tier(world, time).await,
             Self::Expiry => expiry::tell(world, time).await,
+            Self::LastCopy => last_copy::tell(world, time).await,
             Self::Thaw => thaw::tell(world, time).await,
             Self::Compaction => space::compaction(world).await,
             Self::ColdData => space::cold_data(world).await,

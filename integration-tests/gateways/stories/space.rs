@@ -3,12 +3,16 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use loglog_archive::Archive;
+use loglog_client::Offset;
 use loglog_sim::World;
 use rand::Rng;
 use tokio::time::timeout;
 
-use super::{ENDLESS, begin, create};
+use super::{ENDLESS, begin, create, partition};
+use crate::bucket::URL;
 use crate::clients::http::Question;
+use crate::clients::kafka::{Link, Target};
 use crate::clients::records::{Producer, read_whole};
 use crate::clients::streams;
 use crate::daemons::KAFKA_PORT;
@@ -100,26 +104,60 @@ pub(super) async fn full_for_one(world: World) -> Checked<String> {
     fill(&scene, &mut orders, 1).await.map(|()| "records are taken again".to_owned())
 }
 
-/// The disks fill up to the last byte while the archive's store is down. Once that is back, the
-/// archiver's cursor must move, so that space comes back.
+/// The disks fill up to the last byte while the archive's store is down. Only then are records
+/// refused. Once the store is back they must be taken again, and the archive must have no hole.
 pub(super) async fn archive_down(world: World) -> Checked<String> {
-    let cold = world.chance("shape").random_range(2..20);
-    let shape = Shape { has_archive: true, ..Shape::empty([50; 3]) };
-    let scene = Scene::begin(world, shape).await?;
-    let mut orders = create(&scene, "orders", (Lifetime::Endless, 5000), &ENDLESS).await?;
-    let (lifetime, bytes) = (Lifetime::Bytes(HOT_BYTES), HOT_BYTES.to_string());
-    let mut clicks =
-        create(&scene, "clicks", (lifetime, 5000), &[("retention.bytes", &bytes)]).await?;
+    /// A producer that is only slowed gets an answer sooner.
+    const REFUSED_AFTER: Duration = Duration::from_secs(5);
+    let mut chance = world.chance("shape");
+    let units = if chance.random_ratio(1, 6) { 50 } else { 18 };
+    let (cold, value_bytes) =
+        (chance.random_range(1..units * 2 / 5), chance.random_range(5000..16_000));
+    // Most seeds do without replication and the HTTP gateway, which take most of the time.
+    let mut shape = Shape { has_archive: true, ..Shape::empty([units; 3]) };
+    if chance.random_ratio(7, 8) {
+        shape.daemons = 1;
+    }
+    if chance.random_ratio(3, 4) {
+        shape.gateways = &[KAFKA_PORT];
+    }
+    let mut scene = Scene::begin(world, shape).await?;
+    let mut orders = create(&scene, "orders", (Lifetime::Endless, value_bytes), &ENDLESS).await?;
+    let bytes = HOT_BYTES.to_string();
+    scene.link("operator").create("clicks", 1, &[("retention.bytes", &bytes)]).await?;
     fill(&scene, &mut orders, cold).await?;
     scene.bucket.machine.kill().await;
-    require!(fill(&scene, &mut clicks, 60).await.is_err(), "untried: the disk never fills");
+    scene.start("clicks", async move |caller| {
+        let link = Link::new(caller, Target::Any, 30).with_backoff(1);
+        let clicks = partition(("clicks", 0), Lifetime::Bytes(HOT_BYTES), value_bytes);
+        Producer::open(link, clicks).await?.keep_sending(1, 20).await
+    });
+    let taken = async |scene: &Scene| {
+        let done_at = scene.model.done_at.borrow().get("clicks").copied();
+        done_at
+            .is_none_or(|at| at.elapsed() < REFUSED_AFTER)
+            .then(|| "the disk never fills".to_owned())
+    };
+    scene.until("untried", taken).await?;
     let holds = scene.holds().await?;
+    require!(scene.is_full(&holds), "full: records are refused. {}", scene.describe().await);
     // Heartbeats take as much in a long outage.
-    for at in (0..3).filter(|_| holds.free_bytes > 0) {
+    for at in (0..scene.cluster.nodes.len()).filter(|_| holds.free_bytes > 0) {
         scene.resize_disk(at, shape.disks[at] - holds.free_bytes);
     }
+    // After a minute the archiver's requests fail, and its pauses are at their longest.
+    let outage_ms = if chance.random_ratio(1, 6) { 55_000..130_000 } else { 0..5000 };
+    scene.pass(Duration::from_millis(chance.random_range(outage_ms))).await?;
     scene.bucket.start();
-    fill(&scene, &mut orders, 1).await.map(|()| "records are taken again".to_owned())
+    scene.until_all_progress().await?;
+    scene.kill_clients().await;
+    fill(&scene, &mut orders, 1).await?;
+    read_whole(&mut scene.link("reader"), &orders.partition).await?;
+    let start = scene.holds().await?.start;
+    let archived = Archive::open(URL).await.map_err(|why| format!("hole: {why}"))?.ranges();
+    let has_all = archived.first().is_some_and(|it| it.start == Offset::ZERO && it.end >= start);
+    require!(has_all, "hole: the log begins at {start}, and the archive has {archived:?}");
+    Ok("records are taken again".to_owned())
 }
 
 /// An endless topic exceeds `keep.bytes_max`. A restart must copy nothing, and the copies that free
