@@ -13,11 +13,12 @@ use loglog_proto::versions::TIMES_AND_NAMES;
 use loglog_proto::walk::whole_batches;
 use loglog_proto::{Length, Offset};
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::contents::Contents;
 use crate::error::ArchiveError;
 use crate::expiry::has_users_entry_or_history;
+use crate::idle::Idleness;
 use crate::object::{Form, Object};
 use crate::origin::Origin;
 use crate::place::{Lasting, Place, canonical_url, too_old};
@@ -56,6 +57,7 @@ pub struct Archiver {
     known: Option<(Object, SegmentHeader)>,
     /// The last upload, if it has no user's entry. The gateways read back what they need of it.
     without_entries: Option<Object>,
+    idleness: Idleness,
     /// The archive's end, for the task that reports it.
     reported: watch::Sender<Offset>,
 }
@@ -103,6 +105,7 @@ impl Archiver {
             contents: Contents::default(),
             known: None,
             without_entries: None,
+            idleness: Idleness::default(),
             reported: watch::Sender::default(),
         })
     }
@@ -197,6 +200,30 @@ impl Archiver {
                 Err(error) => return Err(error),
             }
         }
+    }
+
+    /// As [`Self::round`], but for up to 15 minutes it asks the store nothing if the log has only
+    /// gained heartbeats of gateways.
+    ///
+    /// # Errors
+    /// As [`Self::round`].
+    #[doc(hidden)]
+    pub async fn round_unless_idle(
+        &mut self,
+        tell: impl Fn(ArchiverEvent),
+    ) -> Result<Offset, ArchiveError> {
+        let looking = async {
+            self.position.refresh().await.ok()?;
+            self.idleness.archive_end(&self.log, self.log.end().await.ok()?).await
+        };
+        if let Ok(Some(end)) = timeout(LEADER_WAIT, looking).await
+            && self.place.is_known()
+        {
+            return Ok(end);
+        }
+        let (began, ended) = (Instant::now(), self.round(tell).await);
+        self.idleness.note_round(began, ended.as_ref().ok().copied());
+        ended
     }
 
     /// Uploads at most one object. Returns the archive's end once that has reached `goal`.

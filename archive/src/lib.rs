@@ -33,6 +33,7 @@ mod error;
 mod expiry;
 mod failure;
 mod folder;
+mod idle;
 mod notes;
 mod notice;
 mod object;

@@ -99,7 +99,7 @@ impl<'a> Duties<'a> {
             if self.is_doubted.take() {
                 archiver.doubt();
             }
-            let end = archiver.round(|event| {
+            let end = archiver.round_unless_idle(|event| {
                 self.reporter.note(&event);
                 tell(event);
             });

@@ -5,13 +5,14 @@ use std::path::PathBuf;
 
 use kafka_protocol::ResponseError;
 use loglog::{Client, Offset, block_on};
+use loglog_integration_tests::daemon::{freeze, signal};
 use loglog_integration_tests::layout::reserve_port;
 use loglog_integration_tests::{Daemon, DaemonOptions, until, within};
 
 use crate::kit::LOGLOGD;
 use crate::kit::archives::bucket::Bucket;
 use crate::kit::archives::{Scratch, command, ends_with, run};
-use crate::kit::gateway::{DEADLINE, Http, JSON, Response, TEXT};
+use crate::kit::gateway::{DEADLINE, Gateway, Http, JSON, Response, TEXT};
 use crate::kit::kafka::scene::Scene;
 use crate::kit::kafka::wire::{Connection, batch, record, records};
 
@@ -307,4 +308,31 @@ fn list_offsets_tells_where_the_nodes_records_begin_and_the_archives_end() {
     tiered.produce("clicks", "k", &OLD.repeat(2000));
     assert_eq!([offsets("clicks")[0], tiered.list_offset("clicks", -2)], [2, 0]);
     assert_eq!(offsets("ledger"), [0, -1]);
+}
+
+#[test]
+fn a_gateway_that_trims_have_overtaken_goes_on_from_a_checkpoint_and_not_from_the_archive() {
+    let tiered = Tiered::start(None);
+    let endpoints = format!("{},{}", tiered.endpoints(), tiered.dir.path("archive"));
+    let gateway = Gateway::start(tiered.dir.0.path(), &endpoints, "").unwrap();
+    assert_eq!(gateway.ask("PUT", "chat", JSON, "[1]").status, 201);
+    freeze(gateway.process.0.id());
+    // Its socket may still take the first of these bytes.
+    tiered.push_out();
+    tiered.produce("busy", "k", &OLD.repeat(2000));
+    tiered.push_out();
+    rot(&tiered.objects_with(OLD), OLD);
+    signal(gateway.process.0.id(), "CONT");
+    until("an append", DEADLINE, || gateway.ask("POST", "chat", JSON, "2").status == 204);
+}
+
+#[test]
+fn a_separate_gateway_serves_while_its_archives_folder_is_empty_and_says_so() {
+    let dir = Scratch::new();
+    let (node, _) = dir.node("data", &[]);
+    fs::create_dir(dir.path("share")).unwrap();
+    let endpoints = format!("{},{}", node.address(), dir.path("share"));
+    let gateway = Gateway::start(dir.0.path(), &endpoints, "").unwrap();
+    until("a stream", DEADLINE, || gateway.ask("PUT", "chat", JSON, "").status < 300);
+    await_health(gateway.address(), "cannot read the archive");
 }
