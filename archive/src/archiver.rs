@@ -335,7 +335,7 @@ impl Archiver {
     ) -> Result<(), ArchiveError> {
         let ours = match self.known {
             Some((object, header)) if object == *last => header,
-            _ => self.place.store.header(last, self.place.cluster()).await?,
+            _ => self.header_of(*last).await?,
         };
         self.known = Some((*last, ours));
         let theirs = segment.header(self.place.cluster());
@@ -347,6 +347,24 @@ impl Archiver {
             theirs.base_offset > last.to || theirs.previous_term == ours.term
         };
         continues.then_some(()).ok_or(ArchiveError::OtherHistory { end: last.to })
+    }
+
+    /// The header of the archive's `last` object. If that is damaged, and the nodes still have its
+    /// bytes, it is uploaded again.
+    async fn header_of(&mut self, last: Object) -> Result<SegmentHeader, ArchiveError> {
+        let cluster = self.place.cluster();
+        let damage = match self.place.store.header(&last, cluster).await {
+            Err(damage @ ArchiveError::Damaged { .. }) => damage,
+            header => return header,
+        };
+        let segment = self.log.segment_at(last.base).await.ok().and_then(|it| it.segment);
+        let has_bytes = |it: &SegmentStatus| it.base_offset == last.base && it.end >= last.to;
+        let segment = segment.filter(has_bytes).ok_or(damage)?;
+        let (header, whole) = (segment.header(cluster), last.base..segment.end);
+        let is_sealed = last.is_sealed() && segment.is_sealed;
+        self.upload(&header, if is_sealed { Object::of(whole, Form::Sealed) } else { last })
+            .await?;
+        Ok(header)
     }
 
     /// Moves the cursor to `base`, once the store is known to have all before it. An error of the
@@ -371,7 +389,7 @@ impl Archiver {
                 }
             }
         }
-        // This needs the permission `manage`. Without it, an operator releases these names.
+        // If this fails, the next step tries again.
         let _ = timeout(LEADER_WAIT, self.position.release_old_names()).await;
         Ok(())
     }

@@ -46,9 +46,6 @@ pub struct Origin {
     pub to: Offset,
     /// Where it ended then. An object that has expired for a later point may lack what it needs.
     pub point: Offset,
-    /// Where that archive ended then, if it could be read. If it grows, its cluster still runs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub end: Option<Offset>,
 }
 
 /// The offsets of `range` that lie in none of the `covered` ones, in order.
@@ -257,6 +254,16 @@ impl Origin {
     /// As [`Origin::pin`].
     pub async fn unpin(&self, holder: ClusterId) -> Result<(), ArchiveError> {
         Store::open(&self.url)?.unpin(holder).await
+    }
+
+    /// Whether a backup or a restored log other than `own` has a pin in that archive.
+    ///
+    /// # Errors
+    /// [`ArchiveError`] if it cannot be listed.
+    pub async fn has_other_pin(&self, own: ClusterId) -> Result<bool, ArchiveError> {
+        let now = Duration::from_millis(unix_ms());
+        let counts = |it: &Note| matches!(it, Note::Pin { holder, until, .. } if *holder != own && now < *until);
+        Ok(Store::open(&self.url)?.notes().await?.iter().any(counts))
     }
 
     /// Lets the archive at `url` go on without what it has not copied from its origin.

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use loglog_client::{Client, Error};
-use loglog_proto::archives::{is_position, position_name_in_0_3};
+use loglog_client::{Client, Error, Name};
+use loglog_proto::archives::{is_position, once_name, position_name_in_0_3};
 use loglog_proto::{NodeId, Offset, urls};
 use tokio::time::Instant;
 
@@ -16,8 +16,10 @@ pub(crate) struct Position {
     name: String,
     /// Where it stood, and when that was seen.
     seen: Option<(Offset, Instant)>,
-    /// What 0.3.0 has called it, until the names of that release are looked for.
-    old_name: Option<String>,
+    /// Other names under which a cursor of this archive may stand, until they are looked for.
+    other_names: Vec<String>,
+    /// Those that are there, and may not be released. They move with it.
+    followers: Vec<String>,
 }
 
 /// Saves a new position at the log's start, and returns where it stands. That needs no store, so no
@@ -35,8 +37,15 @@ pub async fn save_position(log: &Client, name: &str) -> Result<Offset, Error> {
 
 impl Position {
     pub(crate) fn new(log: Client, name: String, url: &str, node: Option<NodeId>) -> Self {
-        let old_name = is_position(&name).then(|| position_name_in_0_3(url, node));
-        Self { log, name, seen: None, old_name }
+        let others =
+            is_position(&name).then(|| vec![position_name_in_0_3(url, node), once_name(url)]);
+        Self {
+            log,
+            name,
+            seen: None,
+            other_names: others.unwrap_or_default(),
+            followers: Vec::new(),
+        }
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -63,6 +72,9 @@ impl Position {
     pub(crate) async fn set(&mut self, offset: Offset) -> Result<(), Error> {
         self.log.set_cursor(&self.name, offset).await?;
         self.note(offset);
+        for name in &self.followers {
+            self.log.set_cursor(name, offset).await?;
+        }
         Ok(())
     }
 
@@ -70,16 +82,24 @@ impl Position {
         self.seen = Some((offset, Instant::now()));
     }
 
-    /// Releases, once, what 0.3.0 has saved for this archive under other names: they would hold the
-    /// log for ever. One of them may have the URL's credentials.
+    /// Releases, once, the cursors that a single run or 0.3.0 has left for this archive, since they
+    /// would hold the log. One of them may have the URL's credentials.
     pub(crate) async fn release_old_names(&mut self) -> Result<(), Error> {
-        let Some(old) = self.old_name.take() else { return Ok(()) };
-        for it in self.log.names().await? {
-            let is_own = it.name == old || urls::without_secret(&it.name) == self.name;
-            if is_own && it.name != self.name {
-                self.log.release(&it.name).await?;
+        if self.other_names.is_empty() {
+            return Ok(());
+        }
+        let mut followers = Vec::new();
+        for Name { name, .. } in self.log.names().await? {
+            if name != self.name
+                && (self.other_names.contains(&name) || urls::without_secret(&name) == self.name)
+            {
+                match self.log.release(&name).await {
+                    Err(error) if !error.is_retryable() => followers.push(name),
+                    released => released?,
+                }
             }
         }
+        (self.other_names, self.followers) = (Vec::new(), followers);
         Ok(())
     }
 }

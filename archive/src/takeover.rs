@@ -35,7 +35,7 @@ pub struct FormerOrigin {
     /// What `origin.json` has said.
     #[serde(flatten)]
     pub origin: Origin,
-    /// The offsets that were not copied, since the origin had a hole there.
+    /// The offsets that were not copied, since the origin lacks them or nothing needs them.
     pub lacks: Vec<Range<Offset>>,
 }
 
@@ -82,8 +82,9 @@ impl Takeover {
         &self.origin
     }
 
+    /// It does not begin at `from`, before which a restore by 0.3.0 has left users' entries behind.
     const fn range(&self) -> Range<Offset> {
-        self.origin.from..self.origin.to
+        Offset::ZERO..self.origin.to
     }
 
     /// Copies all that it can, and returns what is left.
@@ -207,8 +208,11 @@ impl Takeover {
     /// [`ArchiveError`] if the archive cannot be written.
     pub async fn finish(&self, gaps: &[Gap], point: Offset) -> Result<(), ArchiveError> {
         let new = Archive::open_without_origin(&self.url).await?;
-        let (lacking, dead): (Vec<_>, Vec<_>) = gaps.iter().partition(|it| it.may_have_entries);
-        assert!(lacking.iter().all(|it| it.unreadable.is_none()), "the origin may have entries");
+        let has_entries = |it: &Gap| it.may_have_entries && it.unreadable.is_some();
+        assert!(!gaps.iter().any(has_entries), "the origin may have users' entries");
+        // A marker limits where a restore may end, so only a hole gets one.
+        let (lacking, dead): (Vec<_>, Vec<_>) =
+            gaps.iter().partition(|it| it.may_have_entries || it.range.start < new.range().start);
         for gap in dead {
             let form = Form::Gone(Statement { point, takes_entries: false });
             new.store.put(&Object::of(gap.range.clone(), form), Bytes::new()).await?;
@@ -265,7 +269,7 @@ mod tests {
     async fn begin(old: &Sample, new: &Sample, from: u64, to: u64) -> Takeover {
         let [cluster, holder] = [1, 2].map(|it| ClusterId::new(it).unwrap());
         let [from, to, point] = [from * 10_000, to * 10_000, to * 10_000 + 5000].map(at);
-        let origin = Origin { url: old.url().to_owned(), cluster, from, to, point, end: None };
+        let origin = Origin { url: old.url().to_owned(), cluster, from, to, point };
         origin.pin(holder).await.unwrap();
         Store::open(new.url()).unwrap().set_origin(&origin).await.unwrap();
         Takeover::new(origin, new.url())
@@ -290,7 +294,7 @@ mod tests {
         takeover.finish(&[], at(55_000)).await.unwrap();
         old.expire(wanted(6, &[])).await.unwrap();
         assert_eq!(old.objects().await, "gone0-6 seg6-7");
-        assert_eq!(new.objects().await, "thin1-2 gone2-3 seg3-4 seg4-5 seg5-6");
+        assert_eq!(new.objects().await, "gone0-1 thin1-2 gone2-3 seg3-4 seg4-5 seg5-6");
         old.assert_has(&reader, &needs.needed).await;
         assert_eq!(Origin::of(new.url()).await.unwrap(), None);
     }

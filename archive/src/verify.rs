@@ -3,7 +3,7 @@
 use loglog_client::{Client, Error};
 use loglog_proto::header::{HEADER, SegmentHeader};
 use loglog_proto::walk::whole_batches;
-use loglog_proto::{ClusterId, Offset};
+use loglog_proto::{ClusterId, Length, Offset};
 
 use crate::archive::Archive;
 use crate::error::ArchiveError;
@@ -48,6 +48,17 @@ impl Archive {
         }
     }
 
+    /// Whether it is of the same log as `other`, and has that archive's last byte, too.
+    ///
+    /// # Errors
+    /// [`ArchiveError`] if a store fails.
+    pub async fn has_end_of(&self, other: &Self) -> Result<bool, ArchiveError> {
+        let Some(last) = other.contents().last() else { return Ok(false) };
+        let own = self.contents().holding(last.to.saturating_back(Length::new(1)));
+        let Some(own) = own else { return Ok(false) };
+        Ok(self.header(&own).await? == other.header(&last).await?)
+    }
+
     /// Whether `log` has all of it, as far as that can be told. One that was put back from a backup
     /// has not.
     ///
@@ -55,7 +66,7 @@ impl Archive {
     /// As [`Archive::agrees_with`].
     pub async fn is_continued_by(&self, log: &Client) -> Result<bool, ArchiveError> {
         let end = self.range().end;
-        let last = end.saturating_back(loglog_proto::Length::new(1));
+        let last = end.saturating_back(Length::new(1));
         Ok(end <= log.end().await? && self.agrees_with(log, last).await?)
     }
 }

@@ -12,8 +12,7 @@ use loglog_cli_common::notices::{Notices, RETRY_WAIT};
 use loglog_cli_common::output::{Output, after_change};
 use loglog_cli_common::signals;
 use loglog_client::{Client, Error, PartReport};
-use loglog_proto::archives::{node_of, position_name};
-use loglog_upkeep::takeover::once_name;
+use loglog_proto::archives::{node_of, once_name, position_name};
 use tokio::time::{Instant, sleep_until, timeout};
 
 pub(crate) use self::check::check;

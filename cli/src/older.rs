@@ -148,7 +148,7 @@ fn unseen_origin(
     let [KnownArchive { url, records, .. }] = known else { return None };
     let cluster = records.first().map_or(cluster, |it| it.cluster);
     let (from, to, point) = (Offset::ZERO, log.start, log.end);
-    Some(Origin { url: url.clone(), cluster, from, to, point, end: None })
+    Some(Origin { url: url.clone(), cluster, from, to, point })
 }
 
 /// Pins what a copy needs of `origin`, and then looks whether that is still there.

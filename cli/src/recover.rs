@@ -136,6 +136,13 @@ pub(crate) async fn run(args: &Args) -> Outcome {
     let node = report.state.as_ref().map_or(0, |state| state.node.get());
     let cluster = report.state.as_ref().map(|state| state.cluster.to_string()).unwrap_or_default();
     warn_of_missing_names(start, report.end);
+    if let Some(origin) = &older.origin
+        && let Ok(archive) = origin.open().await
+        && archive.range().end > report.end
+    {
+        let (url, end) = (&origin.url, archive.range().end);
+        tell!("loglog: {url} reaches further, to offset {end}: `loglog restore` would lose less");
+    }
     let (mut output, to) = (Output::new(), target.dir.display());
     if args.json {
         output.json(&json!({

@@ -199,7 +199,6 @@ async fn make(
         from: all.start,
         to: start,
         point: end,
-        end: Some(all.end),
     };
     let has_tier = all.start < start && needs.oldest_data().any(|(_, oldest)| oldest < start);
     if let Some(cure) = target.tier_lacks.filter(|_| has_tier) {

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use loglog_platform::{FileError, read_private};
+use loglog_proto::archives::RECORD_PREFIX;
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::holds::HoldRequest;
 use loglog_proto::manage::{Change, Manage, NameChange};
@@ -159,6 +160,10 @@ fn needs_to_manage(manage: &Manage) -> Option<Right> {
     match &manage.what {
         Change::List | Change::Names | Change::Since { .. } => None,
         Change::Trim(_) => Some(Right::Trim),
+        // An archive's record is a writer that never appends.
+        Change::Name(NameChange::Writer { name, .. }) if name.starts_with(RECORD_PREFIX) => {
+            Some(Right::Read)
+        }
         Change::Name(NameChange::Writer { .. }) => Some(Right::Append),
         Change::Name(NameChange::Release(name)) if name.contains(RECEIPT_INFIX) => {
             Some(Right::Append)

@@ -18,6 +18,8 @@ use crate::{crc32c, urls};
 pub const POSITION_PREFIX: &str = "archive/";
 /// How the name of the writer begins that records an archive in its log.
 pub const RECORD_PREFIX: &str = "archived/";
+/// How the cursor of a single run of `loglog archive` begins. It only delays retention.
+pub const ONCE_PREFIX: &str = "archived-once/";
 
 /// Where trims stop for the sake of archives.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -50,6 +52,16 @@ pub fn position_name(url: &str, node: Option<NodeId>) -> String {
     }
     let suffix = suffix.trim_end_matches('/');
     format!("{POSITION_PREFIX}{:08x}{suffix}", crc32c(url.as_bytes()))
+}
+
+/// The name of a single run's cursor for the archive at `url`.
+#[must_use]
+pub fn once_name(url: &str) -> String {
+    let name = format!("{ONCE_PREFIX}{}", url.trim_start_matches('/'));
+    if name.len() <= NAME_BYTES_MAX {
+        return name;
+    }
+    format!("{ONCE_PREFIX}{:08x}", crc32c(url.as_bytes()))
 }
 
 /// What 0.3.0 has called that position. It differs for a long path and for one that ends like a

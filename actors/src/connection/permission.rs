@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use actix::{ActorContext, AsyncContext, Handler, Message};
 use loglog_proto::WriterId;
+use loglog_proto::archives::{ONCE_PREFIX, RECORD_PREFIX, position_name};
 use loglog_proto::error::{Code, Refusal};
 use loglog_proto::manage::{Change, NameChange};
 use loglog_proto::parts::PartsRequest;
@@ -80,7 +81,11 @@ impl Connection {
 
     fn check_name(&self, name: &str) -> Result<(), Refusal> {
         let who = &self.caller.who;
-        if self.services.state.access.owns(who, name) {
+        // Whoever may keep an archive's position also gets its record, and a single run's cursor.
+        let record = name.strip_prefix(RECORD_PREFIX).and_then(|it| Some(it.split_once('/')?.1));
+        let url = record.or(name.strip_prefix(ONCE_PREFIX));
+        let owns = |name: &str| self.services.state.access.owns(who, name);
+        if owns(name) || url.is_some_and(|url| owns(&position_name(url, None))) {
             return Ok(());
         }
         let message = format!(

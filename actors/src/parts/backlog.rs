@@ -28,8 +28,8 @@ pub(crate) struct Facts {
 pub(super) struct Backlog {
     began: Option<Instant>,
     growth: Growth,
-    /// Since when the limit has kept the log.
-    since: Option<Instant>,
+    /// Since when this position has kept the log.
+    since: Option<(Instant, String)>,
 }
 
 impl Backlog {
@@ -40,9 +40,13 @@ impl Backlog {
         let far = Length::new(facts.segment_bytes_max.get() * SEGMENTS_BEHIND_MAX);
         let keeps = |it: &&ArchiveLimit| facts.is_overdue || !works && it.offset + far < facts.end;
         let limit = facts.limit.as_ref().filter(keeps);
-        self.since = limit.map(|_| self.since.unwrap_or(now));
-        let position =
-            &limit.filter(|_| self.since.is_some_and(|at| now - at >= TOLD_AFTER))?.position;
+        let before = self.since.take();
+        let position = &limit?.position;
+        let since = before.filter(|(_, name)| name == position).map_or(now, |(at, _)| at);
+        self.since = Some((since, position.clone()));
+        if now - since < TOLD_AFTER {
+            return None;
+        }
         let (archive, forecast) =
             (archives::shown(position), self.growth.forecast(facts.end, clock, facts.room));
         let problem = format!("no trim removes what {archive} lacks, so the log grows{forecast}");

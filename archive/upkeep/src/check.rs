@@ -3,7 +3,9 @@
 
 use std::ops::Range;
 
-use loglog_archive::{Archive, ArchiveError, FormerOrigin, Origin, Scanned, gaps_in};
+use loglog_archive::{
+    Archive, ArchiveError, FormerOrigin, Origin, Scanned, canonical_url, gaps_in, has_archive,
+};
 use loglog_proto::Offset;
 
 use crate::needs::{Loss, Needs};
@@ -28,19 +30,25 @@ pub struct OriginVerdict {
     pub state: OriginState,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OriginState {
     /// The takeover has not ended.
     Needed,
     /// It has ended, but the check could not read all that was copied.
     Unproven,
-    /// The check has read all, but the origin has grown since the restore, as beside a drill.
-    InUse,
-    /// The check has read all that was copied.
+    /// This log needs nothing of it. For this reason it must stay all the same.
+    Kept(String),
+    /// The check has read all that the origin has.
     Replaced,
 }
 
 impl OriginVerdict {
+    /// Whether the checked log needs it.
+    #[must_use]
+    pub const fn is_needed(&self) -> bool {
+        matches!(self.state, OriginState::Needed | OriginState::Unproven)
+    }
+
     #[must_use]
     pub fn may_go(&self) -> bool {
         self.state == OriginState::Replaced
@@ -57,18 +65,15 @@ impl Report {
     /// Whether an archive with these `ranges`, of which this is the report, has all that it has got
     /// from its origin, and all that its log had then.
     fn replaces(&self, former: &FormerOrigin, ranges: Vec<Range<Offset>>) -> bool {
-        let is_hole = |it: &ArchiveError| matches!(it, ArchiveError::Hole { .. });
-        let wanted = former.origin.from..former.origin.point;
-        self.findings.iter().all(is_hole)
-            && self.cold.is_empty()
-            && self.losses.is_empty()
-            && gaps_in(wanted, ranges.into_iter().chain(former.lacks.clone())).is_empty()
+        let covered = ranges.into_iter().chain(former.lacks.clone());
+        self.is_whole() && gaps_in(Offset::ZERO..former.origin.point, covered).is_empty()
     }
 }
 
 /// An archive that is open for a check.
 pub struct Check {
     pub archive: Archive,
+    url: String,
     origin: Option<Origin>,
     former: Option<FormerOrigin>,
 }
@@ -112,14 +117,14 @@ impl Check {
                 found => found,
             };
         }
-        Ok(Self { archive, origin, former })
+        Ok(Self { archive, url: canonical_url(url), origin, former })
     }
 
     /// # Errors
     /// [`ArchiveError`] if the store fails.
     pub async fn run(&self, mut tell: impl FnMut(Read<'_>)) -> Result<Report, ArchiveError> {
         let (archive, mut report) = (&self.archive, Report::default());
-        let (end, ranges) = (archive.range().end, archive.ranges());
+        let (Range { start, end }, ranges) = (archive.range(), archive.ranges());
         let holes = archive.holes().into_iter();
         report.findings.extend(holes.map(|it| ArchiveError::Hole { from: it.start, to: it.end }));
         let (mut kept, mut damaged) = (archive.segments(), Vec::new());
@@ -150,7 +155,8 @@ impl Check {
         }
         report.cold.extend(findings.extract_if(.., |it| matches!(it, ArchiveError::Cold { .. })));
         // A hole that the listing did not show is an object that has gone during the check.
-        let is_unchanged = archive.holes() == gaps_in(archive.range(), ranges.clone());
+        let is_unchanged =
+            gaps_in(start..end, archive.ranges()) == gaps_in(start..end, ranges.clone());
         let has_needs = match Needs::of(archive, end).await {
             Ok(needs) => {
                 report.losses = needs.losses(archive, &damaged, kept);
@@ -166,26 +172,36 @@ impl Check {
             (None, Some(it)) if !(is_read && report.replaces(it, ranges)) => {
                 Some((&it.origin, OriginState::Unproven))
             }
-            (None, Some(it)) if self.is_in_use(&it.origin).await => {
-                Some((&it.origin, OriginState::InUse))
+            (None, Some(it)) => {
+                let why = self.reason_to_keep(&it.origin).await;
+                let why = why.unwrap_or_else(|error| Some(format!("it cannot be read: {error}")));
+                Some((&it.origin, why.map_or(OriginState::Replaced, OriginState::Kept)))
             }
-            (None, Some(it)) => Some((&it.origin, OriginState::Replaced)),
             (None, None) => None,
         };
         report.origin = found.map(|(it, state)| OriginVerdict { url: it.url.clone(), state });
         Ok(report)
     }
 
-    /// Whether another cluster has added to `origin` since this log has left it. An origin that
-    /// cannot be read may well be deleted already.
-    async fn is_in_use(&self, origin: &Origin) -> bool {
-        if origin.end.is_none() || origin.cluster == self.archive.description().cluster {
-            return false;
+    /// Why somebody else than this archive's log may need the `origin` that it has taken over.
+    async fn reason_to_keep(&self, origin: &Origin) -> Result<Option<String>, ArchiveError> {
+        let (new, url) = (&self.archive, canonical_url(&origin.url));
+        if self.url.strip_prefix(&url).is_some_and(|rest| rest.starts_with('/')) {
+            return Ok(Some("this archive lies inside it".to_owned()));
         }
-        let old = Archive::open_without_origin(&origin.url).await;
-        old.is_ok_and(|it| {
-            it.description().cluster == origin.cluster && Some(it.range().end) > origin.end
-        })
+        if !has_archive(&url).await? {
+            return Ok(None);
+        }
+        let old = Archive::open_without_origin(&url).await?;
+        if old.description().cluster != origin.cluster {
+            return Ok(Some("it now has another log".to_owned()));
+        }
+        let end = old.range().end;
+        if end > origin.point && !new.has_end_of(&old).await? {
+            return Ok(Some(format!("it alone has the offsets {} to {end}", origin.point)));
+        }
+        let is_pinned = origin.has_other_pin(new.description().cluster).await?;
+        Ok(is_pinned.then(|| "a backup or another restored log has pinned it".to_owned()))
     }
 
     async fn read_segments(
@@ -237,15 +253,15 @@ mod tests {
         let range = |(start, end)| Offset::new(start)..Offset::new(end);
         let [from, to, point] = [100, 500, 600].map(Offset::new);
         let cluster = ClusterId::new(1).unwrap();
-        let origin = Origin { url: String::new(), cluster, from, to, point, end: None };
-        let former = FormerOrigin { origin, lacks: vec![range((200, 300))] };
+        let origin = Origin { url: String::new(), cluster, from, to, point };
+        let former = FormerOrigin { origin, lacks: vec![range((0, 100))] };
         let may_go = |report: Report, ranges: &[(u64, u64)]| {
             report.replaces(&former, ranges.iter().copied().map(range).collect())
         };
-        let all = [(100, 200), (300, 600)];
+        let all = [(100, 600)];
         assert!(may_go(Report::default(), &all));
         assert!(!may_go(Report::default(), &[(300, 600)]));
-        assert!(!may_go(Report::default(), &[(100, 200), (300, 599)]));
+        assert!(!may_go(Report::default(), &[(100, 599)]));
         let cold = vec![ArchiveError::Cold { object: String::new() }];
         assert!(!may_go(Report { cold, ..Report::default() }, &all));
         let findings = vec![ArchiveError::Damaged { object: String::new(), what: String::new() }];

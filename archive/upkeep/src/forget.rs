@@ -4,12 +4,11 @@ use std::ops::Range;
 
 use loglog_archive::{Archive, ArchiveError, KnownArchive, Origin, canonical_url, gaps_in};
 use loglog_client::{Client, Error, Length, Name};
-use loglog_proto::archives::{is_position, node_of, position_name};
+use loglog_proto::archives::{is_position, node_of, once_name, position_name};
 use loglog_proto::{NodeId, Offset};
 
 use crate::needs::{Loss, Need};
 use crate::origin::live_positions;
-use crate::takeover::once_name;
 
 /// What forgetting an archive takes, and what it costs.
 #[derive(Debug, Default)]
@@ -20,6 +19,10 @@ pub struct Plan {
     pub heirs: Vec<String>,
     /// What needs data that may lie there alone.
     pub losses: Vec<Loss>,
+    /// The log's other archives that cannot be read, and may have it as their origin.
+    pub unread: Vec<ArchiveError>,
+    /// Whether it can be read.
+    pub is_there: bool,
     /// Whether an archiver fills it, which would save its names again.
     pub is_filled: bool,
 }
@@ -86,7 +89,13 @@ impl Plan {
                 is_begun |= has_moved || !known.records.is_empty();
                 continue;
             }
-            let origin = Origin::of(&known.url).await.ok().flatten();
+            let origin = match Origin::of(&known.url).await {
+                Err(error) if !known.records.is_empty() => {
+                    plan.unread.push(error);
+                    continue;
+                }
+                origin => origin.ok().flatten(),
+            };
             if origin.is_some_and(|it| canonical_url(&it.url) == canonical_url(url)) {
                 plan.heirs.push(known.url.clone());
             }
@@ -96,7 +105,8 @@ impl Plan {
         }
         let there = Archive::open(url).await.ok().map(|it| it.ranges());
         let live = live_positions(log).await?;
-        plan.is_filled = there.is_some() && plan.names.iter().any(|it| live.contains(it));
+        plan.is_there = there.is_some();
+        plan.is_filled = plan.is_there && plan.names.iter().any(|it| live.contains(it));
         if start > Offset::ZERO {
             let mut needs = Need::all_of(log).await?;
             let all = Vec::from_iter(std::iter::once(Offset::ZERO..start));

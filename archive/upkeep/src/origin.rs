@@ -50,7 +50,6 @@ pub fn choose(
         from: range.start.min(log.start),
         to: log.start,
         point: log.end,
-        end: Some(range.end),
     }))
 }
 

@@ -2,25 +2,11 @@
 
 use loglog_archive::{ArchiveError, Gap, KnownArchive, Origin, Record, Takeover};
 use loglog_client::{Client, Name};
-use loglog_proto::archives::is_position;
-use loglog_proto::limits::NAME_BYTES_MAX;
-use loglog_proto::{ClusterId, crc32c};
+use loglog_proto::ClusterId;
+use loglog_proto::archives::{ONCE_PREFIX, is_position};
 
 use crate::needs::{Loss, Need};
 use crate::origin::live_positions;
-
-/// How the cursor of a single run of `loglog archive` begins. It only delays retention.
-pub const ONCE_PREFIX: &str = "archived-once/";
-
-/// The name of that cursor for the archive at `url`.
-#[must_use]
-pub fn once_name(url: &str) -> String {
-    let name = format!("{ONCE_PREFIX}{}", url.trim_start_matches('/'));
-    if name.len() <= NAME_BYTES_MAX {
-        return name;
-    }
-    format!("{ONCE_PREFIX}{:08x}", crc32c(url.as_bytes()))
-}
 
 /// What a round of a takeover has come to.
 #[derive(Debug)]
@@ -174,14 +160,7 @@ mod tests {
             .collect();
         let own = Own { cluster: new, url: "s3://new", live: &["archive/s3://starting".into()] };
         let [from, to, point] = [Offset::ZERO; 3];
-        let origin = |cluster, url: &str| Origin {
-            url: url.to_owned(),
-            cluster,
-            from,
-            to,
-            point,
-            end: None,
-        };
+        let origin = |cluster, url: &str| Origin { url: url.to_owned(), cluster, from, to, point };
         assert_eq!(inherited_positions(&names, own, None), ["archive/s3://old"]);
         assert_eq!(
             inherited_positions(&names, own, Some(&origin(old, "s3://old"))),

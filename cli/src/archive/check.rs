@@ -54,7 +54,10 @@ pub(crate) async fn check(url: &str, to: Option<Offset>, as_json: bool) -> Outco
     let cluster = archive.description().cluster.to_string();
     let mut output = Output::new();
     if as_json {
-        let origin = report.origin.as_ref().map(|it| json!({"url": it.url, "may_go": it.may_go()}));
+        let origin = report
+            .origin
+            .as_ref()
+            .map(|it| json!({"url": it.url, "needed": it.is_needed(), "may_go": it.may_go()}));
         output.json(&json!({
             "archive": url, "sound": is_sound, "cluster": cluster, "start": start, "end": end,
             "segments": segments, "entries": report.entries, "sha256": sha256,
@@ -99,11 +102,9 @@ fn advice_on(OriginVerdict { url, state }: &OriginVerdict) -> String {
         OriginState::Unproven => {
             format!("keep {url}: this archive has not shown yet that it has all")
         }
-        OriginState::InUse => {
-            format!("keep {url}: this log needs nothing of it, but its own cluster has gone on")
-        }
+        OriginState::Kept(why) => format!("this log needs nothing of {url}. Keep it, since {why}"),
         OriginState::Replaced => {
-            format!("{url} may go, unless its own cluster still runs, as beside a drill")
+            format!("{url} may go, unless a cluster still uses it, or you need older backups")
         }
     }
 }

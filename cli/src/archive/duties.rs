@@ -7,7 +7,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use loglog_archive::{
-    Archive, ArchiveError, Archiver, ArchiverEvent, Origin, Owner, Takeover, save_position,
+    Archive, ArchiveError, Archiver, ArchiverEvent, KnownArchive, Origin, Owner, Takeover,
+    save_position,
 };
 use loglog_client::{Client, NodeId, Offset};
 use loglog_proto::archives::is_position;
@@ -114,8 +115,14 @@ impl<'a> Duties<'a> {
         let unusable = |why| ArchiveError::Unusable { url: url.clone(), why };
         let left = origin_file.as_deref().map(read_origin).transpose().map_err(unusable)?.flatten();
         if left.is_some() {
-            // The old log may have had a position of this name.
+            // The old log may have had positions at this address, also of other nodes.
             log.set_cursor(cursor, log.ends().await?.start).await?;
+            let known = KnownArchive::all_in(&log.names().await?);
+            for (name, _) in known.iter().filter(|it| it.url == *url).flat_map(|it| &it.positions) {
+                if name != cursor {
+                    log.release(name).await?;
+                }
+            }
         } else if is_position(cursor) {
             let _ = timeout(LEADER_WAIT, save_position(log, cursor)).await;
         }

@@ -7,8 +7,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use loglog::units::format_duration;
 use loglog_archive::{ArchiveError, ArchiverEvent};
-use loglog_client::{Client, HeldCursor, Offset, PartReport, Trouble};
+use loglog_client::{Client, HeldCursor, NodeId, Offset, PartReport, Trouble};
 use loglog_platform::clock::unix_ms;
+use loglog_proto::archives::node_of;
 use loglog_upkeep::needs::Loss;
 use loglog_upkeep::takeover::Outcome;
 use tokio::sync::{Notify, watch};
@@ -32,6 +33,8 @@ pub(crate) struct Reporter {
 
 #[derive(Default)]
 struct State {
+    /// The node that has the archive's folder for itself.
+    node: Option<NodeId>,
     archived: Offset,
     /// Since when it has work, and has not got further.
     stands_since: Option<Instant>,
@@ -86,9 +89,10 @@ impl State {
     fn standstill(&self) -> Option<Trouble> {
         if let Some(ArchiveError::Missing { url }) = &self.error {
             let problem = format!("the archive at {url} is missing, so nothing is archived");
+            let node = self.node.map(|it| format!("@{it}")).unwrap_or_default();
             let cure = format!(
                 "mount its share, or check its store. If it is lost for good, run `loglog archive \
-                 forget {url}`, and a new one begins there"
+                 forget {url}{node}`, and a new one begins there"
             );
             return Some(Trouble::error("archive_missing", "archive", problem, cure));
         }
@@ -146,7 +150,8 @@ fn bring(url: &str) -> String {
 impl Reporter {
     pub(crate) fn new(own: PartReport, every: Duration) -> Self {
         let (has_archived, has_news) = (watch::Sender::new(false), Notify::new());
-        Self { own, every, state: RefCell::default(), has_archived, has_news }
+        let state = RefCell::new(State { node: node_of(&own.cursor), ..State::default() });
+        Self { own, every, state, has_archived, has_news }
     }
 
     fn change(&self, change: impl FnOnce(&mut State)) {

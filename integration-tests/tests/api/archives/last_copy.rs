@@ -42,16 +42,17 @@ fn until_well(log: &Client) {
     until("all is well", DEADLINE, || troubles(log).is_empty());
 }
 
-/// What `loglog archive check` says of the origin of `url`, once it says anything.
-fn may_go(url: &str) -> Option<bool> {
+/// What `loglog archive check` says of the origin of `url` under this `key`, once it says anything.
+fn origin(url: &str, key: &str) -> Option<bool> {
     let said = command(&format!("archive check {url} --json")).output().unwrap().stdout;
-    serde_json::from_slice::<Value>(&said).ok()?["origin"]["may_go"].as_bool()
+    serde_json::from_slice::<Value>(&said).ok()?["origin"][key].as_bool()
 }
 
-/// Deletes the folder `old` once that is allowed, and reads all entries without it.
-fn assert_replaces_the_old_archive(dir: &Scratch, node: &Daemon, log: &Client) {
+/// Deletes the folder `old` once the log does not need it, and reads all entries without it.
+fn assert_replaces_the_old_archive(dir: &Scratch, node: &Daemon, log: &Client, may_go: bool) {
     let new = dir.path("new");
-    until("the old archive may go", DEADLINE, || may_go(&new) == Some(true));
+    until("the old archive is not needed", DEADLINE, || origin(&new, "needed") == Some(false));
+    assert_eq!(origin(&new, "may_go"), Some(may_go));
     fs::remove_dir_all(dir.path("old")).unwrap();
     let read = run!(0, "read --endpoints {new},{}", node.address());
     assert!(read.lines().map(|it| it.parse::<u64>().unwrap()).eq(0..ENTRIES));
@@ -74,7 +75,7 @@ fn s49_a_recovered_log_refuses_its_old_address_and_takes_all_entries_over() {
     assert!(refusal.contains(&format!("such as {old}-2")), "{refusal}");
 
     let (node, log) = daemon(&dir, "recovered", "new");
-    assert_replaces_the_old_archive(&dir, &node, &log);
+    assert_replaces_the_old_archive(&dir, &node, &log, true);
 }
 
 #[test]
@@ -86,7 +87,8 @@ fn s49_a_log_that_is_put_back_from_a_backup_finds_its_old_archive_by_itself() {
     node.stop();
     run!(0, "backup {} {}", dir.path("backup"), dir.path("again"));
     let (node, log) = daemon(&dir, "again", "new");
-    assert_replaces_the_old_archive(&dir, &node, &log);
+    // The old archive alone has what was appended after the backup.
+    assert_replaces_the_old_archive(&dir, &node, &log, false);
 }
 
 #[test]
@@ -101,8 +103,8 @@ fn s49_a_drill_is_never_told_that_the_archive_of_a_growing_log_may_go() {
     });
     let (_drill, log) = daemon(&dir, "drill", "new");
     until_well(&log);
-    assert!(run!(0, "archive check {new}").contains("its own cluster has gone on"));
-    assert_eq!(may_go(&new), Some(false));
+    assert!(run!(0, "archive check {new}").contains("it alone has the offsets"));
+    assert_eq!(origin(&new, "may_go"), Some(false));
 }
 
 #[test]
@@ -118,11 +120,11 @@ fn s49_a_takeover_copies_all_around_damage_and_ends_when_that_is_mended() {
     let (node, log) = daemon(&dir, "recovered", "new");
     until_told(&log, "a reader of entries needs the offsets");
     assert_eq!(files(&new, "0000000000000000.seg").len(), 1);
-    assert_eq!(may_go(&new), Some(false));
+    assert_eq!(origin(&new, "may_go"), Some(false));
     let refusal = run!(1, "archive forget {old} --endpoints {}", node.address());
     assert!(refusal.contains("--accept-loss"), "{refusal}");
     fs::write(&victim, sound).unwrap();
-    assert_replaces_the_old_archive(&dir, &node, &log);
+    assert_replaces_the_old_archive(&dir, &node, &log, true);
 }
 
 #[test]
@@ -253,4 +255,31 @@ fn a_single_run_leaves_no_position_and_moves_that_of_a_lasting_archiver() {
     append(&log, 0..200);
     run!(0, "archive {url} --endpoints {at}");
     assert!(at_position() > Some(Offset::new(100 << 10)));
+}
+
+#[test]
+fn a_changed_address_takes_over_but_never_from_the_folder_around_it() {
+    for (new, may_go) in [("new", true), ("old/new", false)] {
+        let dir = Scratch::new();
+        with_lasting_entries(&dir).0.stop();
+        let ((node, log), url) = (daemon(&dir, "data", new), dir.path(new));
+        until("the old archive is not needed", DEADLINE, || origin(&url, "needed") == Some(false));
+        assert_eq!(origin(&url, "may_go"), Some(may_go));
+        run!(0, "archive forget {} --endpoints {}", dir.path("old"), node.address());
+        until_well(&log);
+    }
+}
+
+#[test]
+fn a_rotten_header_of_the_newest_part_stops_no_archiver() {
+    let dir = Scratch::new();
+    let (node, log) = dir.node("data", &[]);
+    let (url, at) = (dir.path("archive"), node.address());
+    append(&log, 0..10);
+    run!(0, "archive {url} --endpoints {at}");
+    let part = files(&url, ".part").pop().unwrap();
+    fs::write(&part, [b"x", &fs::read(&part).unwrap()[1..]].concat()).unwrap();
+    append(&log, 10..11);
+    run!(0, "archive {url} --endpoints {at}");
+    run!(0, "archive check {url}");
 }

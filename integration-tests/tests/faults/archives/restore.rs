@@ -96,12 +96,11 @@ fn the_manuals_steps_bring_back_gateways_replicas_and_copiers() {
     drop((gateway, node));
 
     let said = run!(0, "restore {old} {}", dir.path("restored"));
-    assert!(said.contains("no limits in [keep] until it is archived"), "{said}");
+    assert!(said.contains(&format!("such as {old}-2")), "{said}");
     let end = said.split_once(" to ").unwrap().1.split(',').next().unwrap();
     let (node, _) = dir.node("restored", &[]);
     run!(0, "archive {new} --endpoints {}", node.address());
-    let old_cursor = format!("archive/{}", old.trim_start_matches('/'));
-    run!(0, "names release {old_cursor} --endpoints {}", node.address());
+    run!(0, "archive forget {old} --endpoints {}", node.address());
     node.stop();
     let (node, log) = dir.node("restored", &KEEP);
     append(&log, 600..601);
