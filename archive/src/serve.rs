@@ -22,7 +22,7 @@ use crate::archive::Archive;
 use crate::cache::{Cache, KEPT_BYTES_MAX, STEP};
 use crate::error::ArchiveError;
 use crate::source::LazyArchive;
-use crate::store::{check_no_secret, is_archive_url};
+use crate::store::{check_no_secret, folder_of, is_archive_url};
 
 /// How often a read at the end looks for new objects. Object stores charge for each listing.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -60,7 +60,7 @@ pub async fn connect_lazily(
 /// As [`connect_lazily`], but beside nodes the archive is a [`LazyArchive`].
 ///
 /// # Errors
-/// [`ArchiveError`] if an address is invalid.
+/// [`ArchiveError`] if an address is invalid, or names a folder that looks mistyped.
 pub async fn connect_gateway(
     builder: ClientBuilder,
     endpoints: &str,
@@ -68,11 +68,23 @@ pub async fn connect_gateway(
     let (archives, nodes) = archives_and_nodes(endpoints)?;
     match archives[..] {
         [url] if !nodes.is_empty() => {
+            if folder_of(url).is_some_and(is_mistyped) {
+                Archive::open(url).await?;
+            }
             let builder = builder.archive_source(LazyArchive::open(url).await);
             Ok(builder.endpoints(nodes.join(",")).connect_lazily()?)
         }
         _ => connect_lazily(builder, endpoints).await,
     }
+}
+
+/// Whether a folder is missing among other files, which no waiting cures. A share that is not
+/// mounted yet leaves an empty folder instead, at that path or above it.
+fn is_mistyped(folder: &str) -> bool {
+    let Ok(path) = std::path::absolute(folder) else { return false };
+    let first_listing = path.ancestors().find_map(|it| std::fs::read_dir(it).ok());
+    matches!(path.try_exists(), Ok(false))
+        && first_listing.is_some_and(|mut it| it.next().is_some())
 }
 
 fn archives_and_nodes(endpoints: &str) -> Result<(Vec<&str>, Vec<&str>), ArchiveError> {

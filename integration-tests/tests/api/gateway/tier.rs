@@ -327,11 +327,11 @@ fn a_gateway_that_trims_have_overtaken_goes_on_from_a_checkpoint_and_not_from_th
 }
 
 #[test]
-fn a_separate_gateway_serves_while_its_archives_folder_is_empty_and_says_so() {
+fn a_separate_gateway_serves_while_its_archives_share_is_not_mounted_and_says_so() {
     let dir = Scratch::new();
     let (node, _) = dir.node("data", &[]);
     fs::create_dir(dir.path("share")).unwrap();
-    let endpoints = format!("{},{}", node.address(), dir.path("share"));
+    let endpoints = format!("{},{}", node.address(), dir.path("share/archive"));
     let gateway = Gateway::start(dir.0.path(), &endpoints, "").unwrap();
     until("a stream", DEADLINE, || gateway.ask("PUT", "chat", JSON, "").status < 300);
     await_health(gateway.address(), "cannot read the archive");
