@@ -16,6 +16,7 @@ use crate::model::{Checked, Lifetime, Partition, require, value};
 use crate::scene::{Scene, connect};
 use crate::shape::SEGMENT;
 
+pub(super) const TIERED: &str = "tiered";
 /// In each life, writers slow down to this longest rest after their first so many writes. So a
 /// long outage takes little processor time, and still shows whether writes stop.
 const SLOW_REST_MS: u64 = 6000;
@@ -64,7 +65,7 @@ impl Data {
         } else {
             // Small blocks are merged with their neighbours, and large ones are not.
             let value_bytes = *[50, segment / 8].choose(&mut chance).unwrap();
-            let tiered = partition(("tiered", 0), Lifetime::Endless, value_bytes);
+            let tiered = partition((TIERED, 0), Lifetime::Endless, value_bytes);
             let busy = partition(("busy", 0), Lifetime::Bytes(segment as u64), segment / 2);
             // Each entry keeps its segment in the archive, so expiry needs seeds with few of them.
             let appender = pace(*[0, 0, 10].choose(&mut chance).unwrap(), 1500);
@@ -87,11 +88,17 @@ impl Data {
         Ok(())
     }
 
-    /// Returns their names.
-    pub(super) fn start_writers(self: &Rc<Self>, scene: &mut Scene) -> Vec<String> {
+    /// Returns their names. The `quiet` topic gets no producer.
+    pub(super) fn start_writers(
+        self: &Rc<Self>,
+        scene: &mut Scene,
+        quiet: Option<&str>,
+    ) -> Vec<String> {
         let (data, mut names) = (Rc::clone(self), vec!["appender".to_owned()]);
         scene.start(&names[0], async move |caller| data.keep_appending(caller).await);
-        for (partition, mut pace) in self.partitions.iter().cloned() {
+        for (partition, mut pace) in
+            self.partitions.iter().filter(|it| Some(it.0.topic) != quiet).cloned()
+        {
             let name = format!("producer of {}", partition.name());
             scene.start(&name, async move |caller| {
                 let link = Link::new(caller, Target::Any, 20).with_backoff(1);

@@ -24,7 +24,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use tokio::time::{Instant, timeout};
 
-use self::data::{Data, Point};
+use self::data::{Data, Point, TIERED};
 use self::disaster::{Directory, Remains};
 use self::store::{Place, Store};
 use crate::clients::Caller;
@@ -126,7 +126,7 @@ impl Saga {
     /// Clients work through faults for at least so much `time`.
     async fn live(&mut self, time: Duration) -> Checked {
         (self.writers, self.excused_at) =
-            (self.data.start_writers(&mut self.scene), Instant::now());
+            (self.data.start_writers(&mut self.scene, None), Instant::now());
         self.data.start_consumer(&mut self.scene);
         if self.scene.shape.keep.is_none() || self.chance.random() {
             self.scene.start("trimmer", keep_trimming);
@@ -290,7 +290,7 @@ impl Saga {
                 node.kill().await;
             }
             self.scene.heal().await;
-            if self.chance.random_ratio(1, 3) {
+            if self.chance.random_ratio(1, 4) {
                 self.work_beside_a_cold_tier().await?;
             }
         }
@@ -301,19 +301,25 @@ impl Saga {
         Ok(format!("{daemons} daemons, {summary}; {}; {strokes:?}", self.events.join(", ")))
     }
 
-    /// The gateways must start and free the nodes' disks without any object that has left them.
+    /// The gateways must free the nodes' disks without any object that has left them, also when a
+    /// topic gets records again after all its blocks have left.
     async fn work_beside_a_cold_tier(&mut self) -> Checked {
         self.note("cold tier");
-        let before = self.scene.holds().await?;
-        self.store.set_cold_before(before.start);
-        self.data.start_writers(&mut self.scene);
-        self.scene.start("trimmer", keep_trimming);
-        let kept = async |scene: &Scene| {
-            let is_passed = scene.holds().await.is_ok_and(|it| it.start > before.end);
-            (!is_passed).then(|| format!("beside a cold tier, no trim passes {}", before.end))
-        };
-        self.scene.until("swollen", kept).await?;
-        self.scene.kill_clients().await;
+        for quiet in [Some(TIERED), Some(TIERED), None] {
+            self.store.set_cold_before(self.scene.holds().await?.start);
+            self.data.start_writers(&mut self.scene, quiet);
+            self.scene.start("trimmer", keep_trimming);
+            if quiet.is_none() {
+                self.scene.pass(2 * LOOK_INTERVAL).await?;
+            }
+            let end = self.scene.holds().await?.end;
+            let kept = async |scene: &Scene| {
+                let is_passed = scene.holds().await.is_ok_and(|it| it.start > end);
+                (!is_passed).then(|| format!("beside a cold tier, no trim passes {end}"))
+            };
+            self.scene.until("swollen", kept).await?;
+            self.scene.kill_clients().await;
+        }
         self.store.set_cold_before(Offset::ZERO);
         Ok(())
     }
@@ -329,11 +335,11 @@ async fn keep_trimming(mut caller: Caller) -> Checked {
     Ok(())
 }
 
-/// What `loglog archive check` says: the origin that may go, if there is one, or why it fails.
+/// What `loglog archive check` says: the origin that is needed no more, if there is one, or why it fails.
 async fn check(place: Place) -> Result<Option<String>, String> {
     let report = loglog_upkeep::check::run(&place.url()).await.map_err(|it| it.to_string())?;
     match &report.origin {
-        Some(origin) if origin.may_go() => Ok(Some(origin.url.clone())),
+        Some(origin) if !origin.is_needed() => Ok(Some(origin.url.clone())),
         None if report.is_whole() => Ok(None),
         _ => Err(format!("{report:?}")),
     }
