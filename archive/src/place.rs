@@ -167,15 +167,15 @@ impl Place {
         }
     }
 
-    /// An upload may have gone to a bare mount point. So only an object from before `position`
-    /// proves that the archive is here, and lacks nothing but its description.
+    /// An upload may have gone to a bare mount point. So only objects from before `position` prove
+    /// that the archive is here, and lacks nothing but its description.
     async fn describe_again(&mut self, position: Offset) -> Result<(), ArchiveError> {
         let objects = self.store.list(Offset::ZERO).await?;
         let newest =
             objects.iter().filter(|it| !it.is_gone()).max().ok_or_else(|| self.missing())?;
         let has_origin = self.store.origin().await?.is_some();
         let is_here = position == Offset::ZERO
-            || objects.iter().any(|it| it.base < position)
+            || has_older_segments(&objects, position)
             || has_origin
             || FormerOrigin::of(&self.url).await?.is_some();
         if !is_here {
@@ -283,6 +283,12 @@ impl Place {
     }
 }
 
+/// Whether there is more before `position` than the one copy that a takeover may have misplaced.
+fn has_older_segments(objects: &[Object], position: Offset) -> bool {
+    let mut older = objects.iter().filter(|it| it.base < position);
+    older.next().is_some_and(|it| it.base == Offset::ZERO || older.next().is_some())
+}
+
 /// The names of the records that the same node has written for this folder with another directory.
 fn replaced_by(record: &Record, names: &[Name]) -> Vec<String> {
     let place = |it: &Record| (it.cluster, it.url.clone(), it.owner.as_ref().map(|it| it.node));
@@ -293,4 +299,22 @@ fn replaced_by(record: &Record, names: &[Name]) -> Vec<String> {
 
 pub(crate) fn too_old() -> Error {
     Error::Refused(Refusal::new(Code::Version, "update the node to archive it"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::object::Form;
+
+    #[test]
+    fn one_copy_of_a_takeover_does_not_make_a_bare_mount_point_the_archive() {
+        let segment = |base| Object::of(Offset::new(base)..Offset::new(base + 100), Form::Sealed);
+        let has_older = |bases: &[u64], position| {
+            let objects: Vec<_> = bases.iter().copied().map(segment).collect();
+            has_older_segments(&objects, Offset::new(position))
+        };
+        assert!(!has_older(&[200, 300], 300));
+        assert!(has_older(&[100, 200], 300));
+        assert!(has_older(&[0], 100));
+    }
 }
