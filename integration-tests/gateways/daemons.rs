@@ -71,7 +71,11 @@ pub(crate) fn parts(node: &NodeSettings, shape: &Shape, id: u32, url: &str) -> V
     }
     if let Some(window) = shape.window {
         set.push(format!("archive.keep={}s", window.as_secs()));
-        set.extend(["archive.read_back=16s", "streams.local_age=2s"].map(String::from));
+        set.push("streams.local_age=2s".to_owned());
+        // A run outlasts a short window, and should also see each object read back.
+        if window < Duration::from_hours(1) {
+            set.push("archive.read_back=16s".to_owned());
+        }
     }
     let sources = Sources { file: None, environment: Some(Default::default()), set };
     let mut effective = sources.load().unwrap();

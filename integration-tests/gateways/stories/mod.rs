@@ -1,6 +1,7 @@
 //! What happens in a run.
 
 mod expiry;
+mod idle;
 mod last_copy;
 mod pace;
 mod space;
@@ -27,6 +28,8 @@ pub(crate) enum Story {
     Expiry,
     /// The store fails in all ways beside trims, backups, recoveries and restores
     LastCopy,
+    /// Nobody writes for an hour beside a tier, and the store's requests are counted
+    Idle,
     /// Daemons stand still in turn, while the others copy and trim
     Thaw,
     /// A pass of compaction is due on a disk that is three quarters full
@@ -53,6 +56,7 @@ impl Story {
             Self::Tier => storm::tier(world, time).await,
             Self::Expiry => expiry::tell(world, time).await,
             Self::LastCopy => last_copy::tell(world, time).await,
+            Self::Idle => idle::tell(world).await,
             Self::Thaw => thaw::tell(world, time).await,
             Self::Compaction => space::compaction(world).await,
             Self::ColdData => space::cold_data(world).await,
