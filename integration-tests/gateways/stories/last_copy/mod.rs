@@ -271,6 +271,7 @@ impl Saga {
         };
         self.scene.until("stuck", stuck).await?;
         self.scene.kill_clients().await;
+        self.writers.clear();
         let store = Rc::clone(&self.store);
         let needed = async |_: &Scene| {
             let is_ready =
