@@ -1,8 +1,8 @@
 """Runs the commands of docs/operations/cluster.md, and the settings of packaging/compose.yaml.
 
-Each host has its own namespaces for network, mounts and processes, with its own /etc, /root and
-/var/lib. The operator's machine has the bridge between them, and the S3 server. Small scripts stand
-in for ssh, scp and systemctl.
+Each host has its own namespaces for network, mounts and processes, with its own /etc, /mnt, /root
+and /var/lib. The operator's machine has the bridge between them, and the S3 server. Small scripts
+stand in for ssh, scp and systemctl.
 """
 
 import json
@@ -20,6 +20,7 @@ from case import run
 from cluster import ENVIRONMENT, PROGRAMS, ROOT, Server, until
 
 PAGE = (ROOT / "docs/operations/cluster.md").read_text()
+RECOVERY = (ROOT / "docs/operations/recovery.md").read_text()
 ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 OPERATOR = "10.0.0.100"
 S3 = {
@@ -44,13 +45,15 @@ SCP = 'host=${3#root@} && exec cp "$1" "$2" "hosts/${host%:}/root"'
 # It does what packaging/loglogd.service says, without its sandbox.
 SYSTEMCTL = """case "$*" in
     "enable loglogd-second") exit ;;
-    "restart --no-block loglogd") etc=/etc/loglog pid=/root/pid ;;
+    "restart --no-block loglogd" | "restart loglogd" | "stop loglogd")
+        etc=/etc/loglog pid=/root/pid ;;
     "restart --no-block loglogd-second") etc=/etc/loglog/second pid=/root/second-pid ;;
     *) exit 1 ;;
 esac
 if [ -f $pid ] && kill "$(cat $pid)"; then
     tail --pid="$(cat $pid)" -s 0.05 -f /dev/null
 fi
+[ "$1" != stop ] || exit 0
 install -d -o loglog -g loglog /var/lib/loglog
 [ ! -f $etc/environment ] || export $(cat $etc/environment)
 cd / && umask 077
@@ -66,15 +69,15 @@ PUBLISHED = """table ip ports {
 """
 
 
-def blocks(heading, language):
+def blocks(heading, language, page=PAGE):
     """The code blocks below a heading of the page, its subsections included."""
     level = heading.index(" ")
-    section = re.split(rf"\n#{{1,{level}}} ", PAGE.partition(f"\n{heading}\n")[2])[0]
+    section = re.split(rf"\n#{{1,{level}}} ", page.partition(f"\n{heading}\n")[2])[0]
     return re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)
 
 
-def commands(heading):
-    return "".join(blocks(heading, "sh")).replace("\\\n", "").splitlines()
+def commands(heading, page=PAGE):
+    return "".join(blocks(heading, "sh", page)).replace("\\\n", "").splitlines()
 
 
 def write(file, text, mode=0o644):
@@ -135,11 +138,16 @@ class Hosts(unittest.TestCase):
         return "".join(f"\n--- {it}\n{text[-2500:]}" for it, text in zip(files, texts))
 
     def repeat(self, line):
-        """Until it succeeds."""
+        """Until it succeeds. Returns what it has printed then."""
+
+        def success():
+            done = self.shell(line, check=False)
+            return done.returncode == 0 and done
+
         try:
-            until(line, lambda: self.shell(line, check=False).returncode == 0, 90, pause=0.5)
+            return until(line, success, 90, pause=0.5).stdout
         except TimeoutError:
-            self.shell(line)
+            return self.out(line)
 
     def boot(self, address):
         """A host with empty disks and our programs. It replaces the one with that address."""
@@ -151,9 +159,11 @@ class Hosts(unittest.TestCase):
         for name, text in ETC.items():
             write(home / "etc" / name, text)
         (home / "lib").mkdir()
+        (home / "mnt").mkdir()
         (home / "root").mkdir(0o700)
         mounts = {PROGRAMS: "/usr/local/bin", self.folder / "sbin": "/usr/local/sbin"}
         mounts |= {home / "etc": "/etc", home / "lib": "/var/lib", home / "root": "/root"}
+        mounts[home / "mnt"] = "/mnt"
         binds = [shlex.join(["mount", "--bind", str(it), at]) for it, at in mounts.items()]
         host = self.hosts[address] = Machine(" && ".join(binds))
         self.addCleanup(host.stop)
@@ -164,7 +174,7 @@ class Hosts(unittest.TestCase):
         self.shell(f"ssh {address} 'ip address add {address}/24 dev eth0 && ip link set eth0 up'")
 
 
-class Manual(Hosts):
+class HostsWithStore(Hosts):
     def setUp(self):
         if not shutil.which("weed"):
             self.skipTest("needs SeaweedFS's weed")
@@ -173,7 +183,11 @@ class Manual(Hosts):
         (data := self.folder / "s3").mkdir()
         keys = [f"{key}={value}" for key, value in S3.items() if "KEY" in key]
         flags = [f"-dir={data}", f"-ip={OPERATOR}", "-s3", "-s3.port.iceberg=0"]
-        flags += ["-master.raftHashicorp", "-master.volumeSizeLimitMB=256"]
+        flags += [
+            "-master.raftHashicorp",
+            "-master.telemetry=false",
+            "-master.volumeSizeLimitMB=256",
+        ]
         flags += ["-volume.max=50", "-volume.minFreeSpace=0"]
         command = [*self.operator.network, "env", *keys, "weed", "-logtostderr", "server", *flags]
         self.store = Server(None, data, command).start()
@@ -194,21 +208,6 @@ class Manual(Hosts):
             self.shell(f"ssh {address} nft -f -", input=firewall)
             self.shell(f"ssh {address} systemctl restart --no-block loglogd")
 
-    def follow(self, heading, commands_max):
-        lines = commands(heading)
-        self.assertIn(len(lines), range(1, commands_max + 1))
-        for line in lines:
-            if line.startswith("export "):
-                self.exports.append(line)
-            elif "# repeat it" in line:
-                self.repeat(line)
-            else:
-                self.shell(line)
-            if line.startswith("loglog setup"):
-                for file in self.folder.glob("*/10.*/loglogd.toml"):
-                    if "--like" not in line:
-                        file.write_text(file.read_text().removesuffix(KEEP) + KEEP)
-
     def kcat(self, address, flags, **more):
         files = {"ca": "ca.crt", "certificate": "tls.crt", "key": "tls.key"}
         tls = " ".join(f"-Xssl.{kind}.location=$LOGLOG_TLS/{it}" for kind, it in files.items())
@@ -217,6 +216,27 @@ class Manual(Hosts):
     def curl(self, address, flags=""):
         tls = "--cacert $LOGLOG_TLS/ca.crt --cert $LOGLOG_TLS/tls.crt --key $LOGLOG_TLS/tls.key"
         return f"curl -sSf {tls} {flags} https://{address}:4437/v1/stream/chat"
+
+    def enter(self, line):
+        """Does what a reader of the manual does with a line."""
+        if line.startswith("export "):
+            self.exports.append(line)
+        elif "# repeat it" in line:
+            self.repeat(line)
+        else:
+            self.shell(line)
+
+
+class Manual(HostsWithStore):
+    def follow(self, heading, commands_max, page=PAGE):
+        lines = commands(heading, page)
+        self.assertIn(len(lines), range(1, commands_max + 1))
+        for line in lines:
+            self.enter(line)
+            if line.startswith("loglog setup"):
+                for file in self.folder.glob("*/10.*/loglogd.toml"):
+                    if "--like" not in line:
+                        file.write_text(file.read_text().removesuffix(KEEP) + KEEP)
 
     def assert_serves_all(self, addresses):
         self.repeat("loglog status --check")
@@ -276,7 +296,8 @@ class Manual(Hosts):
         for access in self.folder.glob("cluster/10.*/access.toml"):
             access.write_text(access.read_text() + '[mail]\nmay = ["read"]\n')
         self.shell("loglog certs client mail --dir cluster/certs")
-        self.follow("## Restore", 8)
+        # This cluster has no tier.
+        self.follow("## All members are lost", 7, RECOVERY.replace(" --from hold\n", "\n"))
         self.shell("loglog end --endpoints 10.0.0.2 --tls cluster/certs/mail")
         self.assert_serves_all(ADDRESSES)
         self.wait_for_archive("s3://backups/orders-2", entries)
