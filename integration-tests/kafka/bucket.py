@@ -49,6 +49,8 @@ class Bucket(ThreadingHTTPServer):
 
 class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
+    # Otherwise each small answer waits 40 ms for the acknowledgement of its headers.
+    disable_nagle_algorithm = True
     server: Bucket
 
     def log_message(self, *_: object) -> None:
@@ -65,6 +67,12 @@ class Handler(BaseHTTPRequestHandler):
         if self.command == "DELETE":
             bucket.objects.pop(name, None)
             return 204, b"", {}
+        if self.command == "POST":
+            # That is how 0.3.0 deletes.
+            name = re.findall("<Key>(.*?)<", sent.decode())[0]
+            bucket.objects.pop(name, None)
+            done = f"<DeleteResult><Deleted><Key>{name}</Key></Deleted></DeleteResult>"
+            return 200, done.encode(), {}
         if self.command == "PUT":
             if "If-None-Match" in self.headers and name in bucket.objects:
                 return 412, b"", {}
@@ -88,4 +96,4 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    do_GET = do_PUT = do_DELETE = answer
+    do_GET = do_PUT = do_POST = do_DELETE = answer
