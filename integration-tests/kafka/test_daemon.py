@@ -428,9 +428,9 @@ class Failures(unittest.TestCase):
                 # Its first report can come before its cursor, which alone outlasts a restart.
                 until("its cursor", lambda: archive_lags(cluster))
             server.stop()
+            self.wait(cluster, "its silence", lambda: metrics(cluster)[running] == 0)
             self.assert_named(cluster, name)
             self.assert_alerted(cluster)
-            self.assertEqual(metrics(cluster)[running], 0)
             cluster.nodes[0].stop(signal.SIGTERM)
             cluster.nodes[0].start()
             until("the node", lambda: cluster.loglog("end", check=False).returncode == 0)

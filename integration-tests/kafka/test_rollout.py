@@ -302,6 +302,8 @@ class Rollout(Case):
             return checked["end"] >= end
 
         end = int(self.cluster.loglog("end").stdout)
+        # Heartbeats alone are not uploaded at once.
+        self.user.write("other", ["more"])
         until("the archive", is_archived, pause=0.5)
         restored = Daemons()
         done = self.with_bucket("restore", URL, restored.nodes[0].data)

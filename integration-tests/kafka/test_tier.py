@@ -61,8 +61,16 @@ class Archived(Case):
     def check(self, archive):
         done = self.cluster.loglog("archive", "check", archive, "--json", check=False)
         found = json.loads(done.stdout)
-        self.assertEqual(done.returncode == 0, found["whole"])
+        needs_origin = found["origin"] and found["origin"]["needed"]
+        self.assertEqual(done.returncode == 0, found["whole"] and not needs_origin)
         return found
+
+    def await_takeover(self):
+        def may_go():
+            done = self.cluster.loglog("archive", "check", self.new, check=False)
+            return f"{self.old} may go" in done.stdout
+
+        until("the old archive to be copied", may_go, 120, pause=1)
 
     def assert_all_records(self):
         self.assertTrue(self.user.read("clicks") == self.values, "records differ")
@@ -137,26 +145,29 @@ class Tier(Archived):
         self.assertGreater(restored["start"], 16 * MIB)
         self.assertEqual(restored["origin"]["to"], restored["start"])
         self.node.command += [f"--set=archive.url={self.new}", "--set=archive.serve=true"]
-        # It is put back only once the copies have reached it.
-        oldest = restored["origin"]["from"]
-        first = self.old / f"{oldest:016x}.seg"
-        aside = first.rename(self.cluster.folder / first.name)
+        # They are put back only once the copies have reached them.
+        older = [
+            it for it in sorted(self.old.glob("*.seg")) if int(it.stem, 16) < restored["start"]
+        ]
+        hidden = older[len(older) // 2 :]
+        for segment in hidden:
+            segment.rename(self.cluster.folder / segment.name)
         self.restart()
-        lack = f"lacks the offsets {oldest} to"
-        await_status(self.cluster, f"still needs segments of {self.old}", lack)
+        await_status(self.cluster, f"still needs segments of {self.old}", "topic 'clicks' needs")
         self.assertFalse(self.check(self.new)["whole"])
-        # While a folder has its name, it cannot be copied, and is served from the old archive.
-        (self.new / first.name / "in the way").mkdir(parents=True)
-        aside.rename(first)
-        until("the records to be back", lambda: self.user.bounds("clicks")[0] == 0)
+        # While a folder has its name, one cannot be copied, and is served from the old archive.
+        (self.new / hidden[-1].name / "in the way").mkdir(parents=True)
+        for segment in hidden:
+            (self.cluster.folder / segment.name).rename(segment)
         self.assert_all_records()
-        self.assertTrue(self.check(self.new)["whole"])
+        found = self.check(self.new)
+        self.assertEqual((found["whole"], found["origin"]["needed"]), (True, True))
 
-        shutil.rmtree(self.new / first.name)
-        until("the copies", lambda: not (self.new / "origin.json").exists(), seconds=120)
+        shutil.rmtree(self.new / hidden[-1].name)
+        self.await_takeover()
         shutil.rmtree(self.old)
         await_well(self.cluster)
-        self.assertEqual(self.check(self.new)["start"], oldest)
+        self.assertEqual(self.check(self.new)["start"], restored["origin"]["from"])
         self.assert_all_records()
 
     @unittest.skipUnless(RELEASE.exists(), "needs `releases/build 7affb798`")
@@ -286,6 +297,7 @@ class Expiry(Archived):
         self.restore()
         self.node.command += [f"--set=archive.url={self.new}", "--set=archive.serve=true"]
         self.restart()
+        self.await_takeover()
         await_well(self.cluster)
         shutil.rmtree(self.old)
         self.assert_all_records()

@@ -114,14 +114,14 @@ class Delay(threading.Thread):
 
 
 @contextmanager
-def daemons(count, archive, *settings, restore=None):
-    """Each has a volume of 2 GiB. `restore` are the arguments for the first one's restore."""
+def daemons(count, archive, *settings, restore=None, volume_mib=2048):
+    """Each has a volume of its own. `restore` are the arguments for the first one's restore."""
     own = [f"archive.url=s3://logs/{archive}", "archive.serve=true", "network.threads=1"]
     cluster = Daemons(count, [*own, *settings])
     with ExitStack() as stack:
         for node in cluster.nodes:
             (volume := node.data.with_suffix(".volume")).mkdir()
-            run("mount", "-t", "tmpfs", "-o", "size=2G", "none", volume)
+            run("mount", "-t", "tmpfs", "-o", f"size={volume_mib}M", "none", volume)
             stack.callback(run, "umount", "--lazy", volume)
             node.data = volume / "log"
             node.command.append(f"--set=data.dir={node.data}")
@@ -278,6 +278,8 @@ def keep(options):
             )
             ends, end = tiered(writer.flush()), int(cluster.loglog("end").stdout)
             archive_end = ["end", "--endpoints", "s3://logs/old"]
+            # Heartbeats alone are not uploaded at once.
+            User(cluster.bootstrap).write("busy", ["more"])
             until("the archive", lambda: int(run(PROGRAMS / "loglog", *archive_end).stdout) >= end)
         with daemons(3, "new", restore=["s3://logs/old", "--from", "hold"]) as cluster:
             first = verify(cluster, ends)
