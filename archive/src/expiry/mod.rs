@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use loglog_client::Entry;
 use loglog_client::checkpoint::{HISTORY, Named};
-use loglog_proto::entry::Kind;
+use loglog_proto::entry::{EntryRef, Kind};
 use loglog_proto::service::{self, Found};
 use loglog_proto::versions::GAPS_IN_ARCHIVES;
 use loglog_proto::{Length, Offset, walk};
@@ -226,7 +226,9 @@ async fn needed_of(
         return Ok(Some(kept));
     }
     let (mut scan, mut at) = (archive.scan(object.range()).await?, object.from);
+    let mut has_clients_entry = false;
     while let Some(bytes) = scan.next().await? {
+        has_clients_entry |= clients_entries(at, &bytes).next().is_some();
         if !wanted.takes_entries && has_users_entry_or_history(at, &bytes) {
             return Ok(None);
         }
@@ -236,14 +238,22 @@ async fn needed_of(
     if at != object.to {
         return Err(archive.damaged(object, "it ends inside an entry"));
     }
-    Ok(Some(kept))
+    // Only a service's entry makes the next segment tell readers that they missed nothing (S48).
+    let is_passable = wanted.takes_entries
+        || has_clients_entry
+        || had_no_users_entry(archive, &object.range()).await?;
+    Ok(is_passable.then_some(kept))
+}
+
+/// For whole and checked entries that lie at `at`.
+fn clients_entries(at: Offset, bytes: &[u8]) -> impl Iterator<Item = EntryRef<'_>> {
+    let mut entries = walk::Entries::unchecked(at, bytes);
+    std::iter::from_fn(move || entries.next_entry().ok()?).filter(|it| it.prefix.kind == Kind::Data)
 }
 
 /// For whole and checked entries that lie at `at`.
 pub(crate) fn has_users_entry_or_history(at: Offset, bytes: &Bytes) -> bool {
-    let mut entries = walk::Entries::unchecked(at, bytes);
-    let all = std::iter::from_fn(|| entries.next_entry().ok()?);
-    all.filter(|it| it.prefix.kind == Kind::Data).any(|it| {
+    clients_entries(at, bytes).any(|it| {
         let entry = Entry {
             offset: it.offset,
             end: it.end(),

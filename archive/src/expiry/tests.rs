@@ -30,7 +30,7 @@ pub(crate) struct Sample {
 
 impl Sample {
     /// Each letter is a segment, from number `first` on. `s` has only a service's entries. In `u` one
-    /// is a user's, and in `h` one is history.
+    /// is a user's, and in `h` one is history. `n` has only the cluster's own.
     pub(crate) async fn of(cluster: u64, first: u64, segments: &str) -> Self {
         let (folder, cluster) = (tempfile::tempdir().unwrap(), ClusterId::new(cluster).unwrap());
         let mut sample =
@@ -59,7 +59,7 @@ impl Sample {
                 );
                 let payload_len = payload.len().try_into().unwrap();
                 let prefix = Prefix {
-                    kind: Kind::Data,
+                    kind: if kind == 'n' { Kind::Noop } else { Kind::Data },
                     last_of_batch: true,
                     payload_len,
                     term: term.tag(),
@@ -119,6 +119,13 @@ impl Sample {
 pub(crate) fn wanted(floor: u64, needed: &[(u64, u64)]) -> Wanted {
     let needed = needed.iter().map(|(from, to)| at(*from)..at(*to)).collect();
     Wanted { point: at(floor * SEGMENT), floor: at(floor * SEGMENT), needed, ..Wanted::default() }
+}
+
+#[tokio::test]
+async fn tier_3_a_segment_stays_if_no_reader_of_entries_could_tell_that_it_had_none() {
+    let sample = Sample::of(1, 0, "unuss").await;
+    sample.expire(wanted(4, &[])).await.unwrap();
+    assert_eq!(sample.objects().await, "seg0-1 seg1-2 seg2-3 gone3-4 seg4-5");
 }
 
 #[tokio::test]
