@@ -321,7 +321,7 @@ impl Archiver {
                 Some(at) => Some(at),
                 None => within_wait(self.position.look_up()).await.ok().flatten(),
             };
-            self.place.identify(last, position.unwrap_or_default()).await?;
+            self.place.identify(last, position).await?;
         }
         Ok(())
     }

@@ -126,15 +126,15 @@ impl Place {
     }
 
     /// Makes sure that the place is this log's archive, or empty and new. `last` is the newest
-    /// object that it has listed, and `position` where the archiver's cursor stands.
+    /// object that it has listed, and `position` where the archiver's cursor stands, if known.
     pub(crate) async fn identify(
         &mut self,
         last: Option<Object>,
-        position: Offset,
+        position: Option<Offset>,
     ) -> Result<(), ArchiveError> {
         let found = match (self.store.description().await, last) {
             (Ok(None), _) if (self.was_known && last.is_some()) || self.is_expected().await? => {
-                return self.describe_again(position).await;
+                return self.describe_again(position.ok_or_else(|| self.missing())?).await;
             }
             (Ok(None), Some(_)) => {
                 let why = "it has segments and no archive.json: choose an empty folder, or write \
@@ -218,11 +218,11 @@ impl Place {
         if self.level.is_none() {
             Store::create(&self.url)?;
             self.store.describe_if_new(&self.description(level, segment)).await;
-            self.identify(None, Offset::ZERO).await?;
+            self.identify(None, None).await?;
         }
         if self.level.is_none() {
             self.store.describe(&self.description(level, segment)).await?;
-            self.identify(None, Offset::ZERO).await?;
+            self.identify(None, None).await?;
         }
         match self.level {
             None => Err(self.missing()),

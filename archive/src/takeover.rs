@@ -311,7 +311,7 @@ mod tests {
         let mut takeover = begin(&old, &new, 0, 3).await;
         old.expire(Wanted { now: Duration::MAX, ..wanted(4, &[(0, 11_000)]) }).await.unwrap();
         let hole = at(10_000)..at(30_000);
-        assert_eq!(new.open().await.holes(), [hole.clone()]);
+        assert_eq!(new.open().await.holes(), std::slice::from_ref(&hole));
         let gaps = takeover.copy().await.unwrap();
         assert!(matches!(&gaps[..], [Gap { range, unreadable: None, .. }] if *range == hole));
         takeover.finish(&gaps, at(35_000)).await.unwrap();

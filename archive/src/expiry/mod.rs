@@ -80,7 +80,7 @@ impl Expiry {
         }
         let notes = archive.store.notes().await?;
         let (pins, mut failure) = (&plan::pins(&notes, wanted.now), None);
-        let candidates = plan::candidates(&archive.contents(), wanted, &pins);
+        let candidates = plan::candidates(&archive.contents(), wanted, pins);
         let known = archive.contents().objects().to_vec();
         self.stays().retain(|object, _| known.binary_search(object).is_ok());
         let is_new = |it: &Candidate| match it {

@@ -250,8 +250,11 @@ impl Hold {
 mod tests {
     use super::*;
 
-    /// Each statement says whether it is full, and gives holds an offset or releases them.
-    fn holds_of(statements: &[(bool, &[(&str, Option<u64>)])]) -> Holds {
+    /// A hold's name, and its offset unless it is released.
+    type Change<'a> = (&'a str, Option<u64>);
+
+    /// Each statement says whether it is full.
+    fn holds_of(statements: &[(bool, &[Change<'_>])]) -> Holds {
         let held = |at| {
             let hold = Offset::new(at);
             Named::Held { cursor: hold, hold, live_bytes: 0, claim: Claim::NONE }

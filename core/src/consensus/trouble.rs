@@ -110,7 +110,7 @@ fn outdated(own: &str) -> Trouble {
     let problem =
         "another node says that members came since: this directory may be a copy from before";
     let cure = "if only this node was put back, replace it. If all were, name their peer \
-        addresses in cluster.nodes here, and restart (docs/operations/backups.md). If no members \
+        addresses in cluster.nodes here, and restart (docs/operations/recovery.md). If no members \
         came, start once with data.accept_loss = true";
     Trouble::warning("members_outdated", own, problem, cure)
 }
