@@ -106,13 +106,14 @@ impl Inheritance {
         let mut has_relisted = false;
         loop {
             let mut objects = store.list(base).await?;
-            let (Some(end), Some(depth)) = (objects.iter().map(|it| it.to).max(), self.depth)
+            // An archive that has just begun may have nothing but its origin.
+            let Some(depth) = self.depth.filter(|_| base == Offset::ZERO || !objects.is_empty())
             else {
                 return Ok(objects);
             };
             let own = |objects: &[Object]| objects.iter().map(Object::range).collect::<Vec<_>>();
-            let mut inherited = None;
-            if !gaps_in(base..end, own(&objects)).is_empty() {
+            let (end, mut inherited) = (objects.iter().map(|it| it.to).max(), None);
+            if end.is_none_or(|end| !gaps_in(base..end, own(&objects)).is_empty()) {
                 match store.origin().await? {
                     Some(origin) => {
                         let ranges = gaps_in(origin.from.max(base)..origin.to, own(&objects));

@@ -96,9 +96,9 @@ impl Takeover {
         let mut wanted = gaps_in(self.range(), new.ranges());
         for object in self.unchecked(&new) {
             match self.check(&new, object).await {
-                Err(ArchiveError::Damaged { .. }) => wanted.push(object.range()),
-                // A rule of the bucket has moved it, so the store has taken it long ago.
-                Err(ArchiveError::Cold { .. }) => drop(self.checked.insert(object)),
+                Err(ArchiveError::Damaged { .. } | ArchiveError::Cold { .. }) => {
+                    wanted.push(object.range());
+                }
                 checked => checked?,
             }
         }
@@ -196,6 +196,8 @@ impl Takeover {
             Ok(None) => return Err(ArchiveError::Missing { url: self.url.clone() }),
             Err(error) => return Err(error),
         }
+        // What was checked under this name may have lain on a bare mount point.
+        self.checked.remove(&copy);
         new.store.put(&copy, bytes).await?;
         if !copy.is_gone() {
             self.check(new, copy).await?;
@@ -330,6 +332,13 @@ mod tests {
         let mut second = Takeover::new(first.origin().clone(), new.url());
         assert!(second.copy().await.unwrap().is_empty());
         assert!([0, 1].map(|it| fs::read(segment(&new, it)).unwrap()) == sound);
+    }
+
+    #[tokio::test]
+    async fn s49_an_archive_without_a_segment_of_its_own_has_those_of_its_origin() {
+        let (old, new) = (Sample::of(1, 0, "sss").await, Sample::of(2, 2, "").await);
+        begin(&old, &new, 0, 2).await;
+        old.assert_has(&new.open().await, std::slice::from_ref(&(at(0)..at(20_000)))).await;
     }
 
     #[tokio::test]

@@ -371,7 +371,20 @@ async fn choose(archive: &Archive, args: &Args) -> Outcome<(Vec<Range<Offset>>, 
         None => args.end,
     };
     let all = archive.range();
-    let end = end.unwrap_or(all.end);
+    let end = match (end, Origin::of(&args.url).await?) {
+        (Some(end), _) => end,
+        (None, Some(Origin { url, point, .. })) if all.end < point => {
+            return Err(Stop::new(
+                Exit::NotFound,
+                format!(
+                    "this archive has only begun, and ends at offset {}, before the log that it \
+                     continues: restore {url} instead, up to offset {point}",
+                    all.end
+                ),
+            ));
+        }
+        (None, _) => all.end,
+    };
     check_window(archive, end)?;
     let needs = Needs::of(archive, end).await?;
     let hold = needs.lowest_hold().filter(|_| args.from.is_some());

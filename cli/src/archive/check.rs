@@ -110,7 +110,14 @@ fn advice_on(OriginVerdict { url, state }: &OriginVerdict) -> String {
 }
 
 fn outcome(report: &Report) -> Outcome {
-    let cure = "put the segment files there from a node or a backup that still has them";
+    let mut cure =
+        "put the segment files there from a node or a backup that still has them".to_owned();
+    if let Some(OriginVerdict { url, state: OriginState::Unproven }) = &report.origin {
+        cure += &format!(
+            ". To have older ones copied from {url} again, copy the object former-origin.json to \
+             origin.json, and restart the archiver"
+        );
+    }
     if !report.findings.is_empty() {
         return Err(Stop::new(
             Exit::Damaged,

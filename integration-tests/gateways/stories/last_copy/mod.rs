@@ -287,10 +287,7 @@ impl Saga {
 
         // A gateway's cache may have what the archive lacks.
         if !self.scene.shape.gateways.is_empty() {
-            for node in &mut self.scene.cluster.nodes {
-                node.kill().await;
-            }
-            self.scene.heal().await;
+            self.restart_daemons().await;
             if self.chance.random_ratio(1, 4) {
                 self.work_beside_a_cold_tier().await?;
             }
@@ -300,6 +297,13 @@ impl Saga {
         self.scene.until_clients_end().await?;
         let (daemons, strokes) = (self.scene.shape.daemons, store.strokes.take());
         Ok(format!("{daemons} daemons, {summary}; {}; {strokes:?}", self.events.join(", ")))
+    }
+
+    async fn restart_daemons(&mut self) {
+        for node in &mut self.scene.cluster.nodes {
+            node.kill().await;
+        }
+        self.scene.heal().await;
     }
 
     /// The gateways must free the nodes' disks without any object that has left them, also when a
@@ -320,6 +324,8 @@ impl Saga {
             };
             self.scene.until("swollen", kept).await?;
             self.scene.kill_clients().await;
+            // A gateway may still hold a request of a killed producer back, and append it later.
+            self.restart_daemons().await;
         }
         self.store.set_cold_before(Offset::ZERO);
         Ok(())

@@ -4,7 +4,7 @@ use std::fs;
 
 use loglog::{Client, Offset, block_on};
 use loglog_integration_tests::{Daemon, DaemonOptions, until};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::kit::LOGLOGD;
 use crate::kit::archives::bucket::Bucket;
@@ -125,6 +125,37 @@ fn s49_a_takeover_copies_all_around_damage_and_ends_when_that_is_mended() {
     assert!(refusal.contains("--accept-loss"), "{refusal}");
     fs::write(&victim, sound).unwrap();
     assert_replaces_the_old_archive(&dir, &node, &log, true);
+}
+
+#[test]
+fn s49_a_copy_that_rots_later_is_made_again_as_the_check_advises() {
+    let (dir, is_done) = (Scratch::new(), |new: &str| origin(new, "may_go") == Some(true));
+    with_lasting_entries(&dir).0.stop();
+    run!(0, "recover {} {}", dir.path("data"), dir.path("recovered"));
+    let ((node, _log), new) = (daemon(&dir, "recovered", "new"), dir.path("new"));
+    until("the takeover ends", DEADLINE, || is_done(&new));
+    node.stop();
+    let victim = files(&new, ".seg").remove(1);
+    fs::write(&victim, [&fs::read(&victim).unwrap()[..9000], &[0; 99]].concat()).unwrap();
+    assert!(run!(7, "archive check {new}").contains("former-origin.json to origin.json"));
+    fs::copy(format!("{new}/former-origin.json"), format!("{new}/origin.json")).unwrap();
+    let (node, log) = daemon(&dir, "recovered", "new");
+    assert_replaces_the_old_archive(&dir, &node, &log, true);
+}
+
+#[test]
+fn a_new_archive_that_is_behind_its_origin_is_not_restored_in_its_place() {
+    let dir = Scratch::new();
+    let (node, log) = dir.node("data", &[]);
+    let (old, new, at) = (dir.path("old"), dir.path("new"), node.address());
+    append(&log, 0..10);
+    run!(0, "archive {new} --endpoints {at}");
+    let (point, cluster) = (append(&log, 10..20), block_on(log.cluster()).unwrap());
+    let origin =
+        json!({"url": old, "cluster": cluster.to_string(), "from": 0, "to": 0, "point": point});
+    fs::write(format!("{new}/origin.json"), origin.to_string()).unwrap();
+    let refusal = run!(6, "restore {new} {}", dir.path("restored"));
+    assert!(refusal.contains(&format!("restore {old} instead")), "{refusal}");
 }
 
 #[test]
