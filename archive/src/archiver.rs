@@ -255,7 +255,8 @@ impl Archiver {
         let answer = self.log.segment_at(next).await?;
         let segment = answer.segment.ok_or_else(too_old)?;
         let header = segment.header(self.place.cluster());
-        if let Some(last) = last {
+        // If this log has moved the position past an object, that is of its history. It may be cold.
+        if let Some(last) = last.filter(|it| !it.is_sealed() || self.position.at() != Some(it.to)) {
             self.check_history(&last, &segment).await?;
         }
         let is_new = !self.place.is_known();
