@@ -85,10 +85,12 @@ class Recovery(HostsWithStore):
 
     def let_expire(self):
         end = int(self.out("loglog end"))
-        self.turn_over("expiry", lambda: self.checked(OLD)["start"] > end)
+        self.turn_over("expiry", lambda: self.unexpired_start() > end)
 
-    def checked(self, url):
-        return json.loads(self.out(f"loglog archive check {url} --json", check=False))
+    def unexpired_start(self):
+        # So short a window can end during the check, which then prints nothing.
+        said = self.out(f"loglog archive check {OLD} --json", check=False)
+        return json.loads(said)["start"] if said else 0
 
     def wait_for(self, endpoint):
         """Until that node or archive has all that the log has now."""

@@ -336,6 +336,9 @@ class Manual(HostsWithStore):
         self.shell(self.s3("DELETE"))
         until("status to name the bucket", is_named, pause=1)
         self.shell(self.s3("PUT"))
+        forget = "loglog archive forget s3://backups/orders"
+        until("status to name the cure", lambda: forget in self.out("loglog status"), 120, pause=1)
+        self.shell(f"env $(cat s3.env) {forget}")
         until("a new archive", is_archived, 120, pause=1)
         self.shell("env $(cat s3.env) loglog archive check s3://backups/orders")
 
