@@ -150,9 +150,9 @@ fn the_pieces_of_a_slow_body_are_moved_like_all_live_data() {
     assert!(site.start("b").ask("GET", "long", "", "").body == body);
 }
 
-/// The fork's command follows the checkpoint, so a new gateway must read its source again.
+/// The fork's command follows the checkpoint, so a new gateway applies it again.
 #[test]
-fn rule_5_what_a_fork_has_read_stays_until_the_next_checkpoint() {
+fn rule_5_a_fork_is_applied_again_after_its_source_is_trimmed() {
     let site = Site::new();
     let gateway = site.start("a");
     let long = format!("[\"{}\",2]", "x".repeat(20_000));
@@ -166,14 +166,11 @@ fn rule_5_what_a_fork_has_read_stays_until_the_next_checkpoint() {
          stream-fork-sub-offset: 1\r\n"
     );
     assert_eq!(gateway.ask("PUT", "fork", &fork, "").status, 201);
-    let (fork_end, live_bytes) = (site.end(), held().live_bytes);
     for name in ["fork", "source", "filler"] {
         purge(&gateway, name);
     }
-    until("the cleaner has seen that", DEADLINE, || held().live_bytes < live_bytes / 10);
-    let held = held();
-    assert!(held.hold < source_end || held.cursor > fork_end, "{held:?}");
-    block_on(site.log.trim(site.end())).unwrap();
+    until("the hold passes the source", DEADLINE, || held().hold > source_end);
+    assert!(block_on(site.log.trim(site.end())).unwrap().start > source_end.get());
     assert_eq!(site.start("b").ask("PUT", "source", JSON, "").status, 201);
 }
 
