@@ -167,13 +167,18 @@ class Stores(Trims):
         self.cluster.loglog("backup", copy, self.node.data)
         self.start_node()
 
-    def test_a_log_that_was_put_back_needs_a_new_store(self):
+    def test_a_log_that_was_put_back_gets_a_new_store(self):
         self.put_back(lambda: self.gateway.stop(signal.SIGTERM))
-        self.assert_does_not_start(self.gateway, "put back from a copy")
+        self.assert_builds_a_new_store()
+
+    def test_it_also_gets_one_once_it_has_grown_past_the_old_store(self):
+        self.put_back(lambda: self.gateway.stop(signal.SIGTERM))
         self.fill()
-        self.assert_does_not_start(self.gateway, "put back from a copy")
-        self.lose_store()
+        self.assert_builds_a_new_store()
+
+    def assert_builds_a_new_store(self):
         self.gateway.start().ready()
+        self.assertIn("the log was restored", self.gateway.output())
         self.assertEqual(self.user.read("t"), {0: "saved"})
 
     def test_a_running_gateway_ends_when_the_log_is_put_back(self):

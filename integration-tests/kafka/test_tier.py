@@ -337,8 +337,11 @@ class Expiry(Archived):
 
     def test_status_tells_of_a_rotten_object_also_after_a_restart(self):
         self.begin("segment.bytes_max=256 KiB", "archive.read_back=2s")
-        self.user.write("clicks", [value(it, 100_000) for it in range(10)], batch_num_messages=1)
-        first = until("the archiver", lambda: min(self.old.glob("*.seg"), default=None))
+        # Until the archiver has passed a segment, it uploads a damaged one again.
+        for number in range(10):
+            self.user.write("clicks", [value(number, 100_000)])
+        until("the archiver", lambda: len(list(self.old.glob("*.seg"))) > 1)
+        first = min(self.old.glob("*.seg"))
         sound = first.read_bytes()
         first.write_bytes(sound[:-1] + bytes([sound[-1] ^ 1]))
         await_status(self.cluster, "a restore would not be whole", first.name)
