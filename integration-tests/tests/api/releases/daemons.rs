@@ -51,7 +51,10 @@ impl<'a> Daemon<'a> {
             assert_values(&mut client, topic, elements(values));
         }
         for (stream, body) in pairs(&self.stored.expected["streams"]) {
-            let read = Http::connect(&self.streams).unwrap().ask("GET", stream, "", "").unwrap();
+            let get = || Http::connect(&self.streams).unwrap().ask("GET", stream, "", "").unwrap();
+            // After a restore a gateway serves before the new archive is begun, and asks to retry.
+            until(stream, DEADLINE, || get().status != 503);
+            let read = get();
             assert!(read.body == body, "{stream}: {}", read.head);
         }
     }
