@@ -171,7 +171,7 @@ class Stores(Trims):
         self.put_back(lambda: self.gateway.stop(signal.SIGTERM))
         self.assert_builds_a_new_store()
 
-    def test_it_also_gets_one_once_it_has_grown_past_the_old_store(self):
+    def test_a_log_that_was_put_back_and_has_outgrown_the_store_gets_a_new_one(self):
         self.put_back(lambda: self.gateway.stop(signal.SIGTERM))
         self.fill()
         self.assert_builds_a_new_store()
