@@ -80,6 +80,10 @@ class Recovery(HostsWithStore):
         found = self.json("topics describe orders")
         return found["archived_bytes"] > 0.9 * found["bytes"]
 
+    def is_missed(self, node):
+        members = self.json("members list")["members"]
+        return any(it["node"] == node and it.get("active") is False for it in members)
+
     def turn_over(self, what, is_done):
         until(what, lambda: self.produce("busy", range(60)) or is_done(), 180)
 
@@ -161,6 +165,8 @@ class Recovery(HostsWithStore):
         self.assert_has_all(OLD)
 
         self.install(ADDRESSES[1])
+        # The leader replaces no member that it has heard within the last two election timeouts.
+        until("the loss is noticed", lambda: self.is_missed(2))
         self.follow("### Replace a member", PAGE)
         self.assert_has_all(OLD)
 
