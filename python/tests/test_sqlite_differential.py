@@ -113,6 +113,16 @@ class Replica:
         self.process.join()
         self.pipe.close()
 
+    def drop_torn_record(self):
+        """A kill can end a write between two pages."""
+        with (self.folder / "records").open("r+b") as file:
+            whole = file.seek(self.read_bytes)
+            with suppress(EOFError, pickle.UnpicklingError):
+                while True:
+                    pickle.load(file)
+                    whole = file.tell()
+            file.truncate(whole)
+
     def answer(self):
         assert self.pipe.poll(120), "a replica does not answer"
         return self.pipe.recv()
@@ -215,6 +225,7 @@ class Differential(unittest.TestCase):
                 self.assertLess(time.monotonic(), deadline)
                 time.sleep(0.001)
             victim.kill()
+            victim.drop_torn_record()
             self.counts["kills"] += 1
             if self.random.random() < 0.3:
                 shutil.rmtree(victim.folder / "db")
