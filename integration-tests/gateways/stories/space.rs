@@ -1,11 +1,14 @@
 //! Stories without faults, in which the cleaner's policy decides whether producers go on.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
 use loglog_archive::Archive;
-use loglog_client::Offset;
+use loglog_client::checkpoint::Named;
+use loglog_client::{Client, Offset};
 use loglog_sim::World;
+use loglog_sim::cluster::endpoints;
 use rand::RngExt;
 use tokio::time::timeout;
 
@@ -104,6 +107,22 @@ pub(super) async fn full_for_one(world: World) -> Checked<String> {
     fill(&scene, &mut orders, 1).await.map(|()| "records are taken again".to_owned())
 }
 
+/// How many of the cleaners' entries from offset `from` on repeat an earlier one that has a record
+/// of `value_bytes`.
+async fn void_copies(scene: &Scene, from: Offset, value_bytes: usize) -> Checked<u32> {
+    let places = format!("{URL},{}", endpoints(1..=scene.shape.daemons));
+    let log = loglog_archive::connect(Client::builder(), &places).await;
+    let log = log.map_err(|why| format!("hole: {why}"))?.as_service();
+    let mut entries = log.entries(from..scene.holds().await?.end);
+    let (mut seen, mut count) = (BTreeSet::new(), 0);
+    while let Some(entry) = entries.next().await {
+        let entry = entry.map_err(|why| format!("hole: {why}"))?;
+        let copy = Named::of(&entry).filter(|it| it.body.len() > value_bytes);
+        count += u32::from(copy.is_some_and(|it| !seen.insert(it.body)));
+    }
+    Ok(count)
+}
+
 /// The disks fill up to the last byte while the archive's store is down. Only then are records
 /// refused. Once the store is back they must be taken again, and the archive must have no hole.
 pub(super) async fn archive_down(world: World) -> Checked<String> {
@@ -157,7 +176,10 @@ pub(super) async fn archive_down(world: World) -> Checked<String> {
     let archived = Archive::open(URL).await.map_err(|why| format!("hole: {why}"))?.ranges();
     let has_all = archived.first().is_some_and(|it| it.start == Offset::ZERO && it.end >= start);
     require!(has_all, "hole: the log begins at {start}, and the archive has {archived:?}");
-    Ok("records are taken again".to_owned())
+    // Each gateway may lose one race.
+    let void = void_copies(&scene, holds.end, value_bytes).await?;
+    require!(void < shape.daemons, "wasted: the cleaners have written {void} void copies");
+    Ok(format!("records are taken again, after {void} void copies"))
 }
 
 /// An endless topic exceeds `keep.bytes_max`. A restart must copy nothing, and the copies that free

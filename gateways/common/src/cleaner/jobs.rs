@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::ready;
+use std::time::Duration;
 
 use futures_util::future::{Either, join_all};
 use loglog_platform::machine;
+use tokio::time::sleep;
 
 use super::plan::Plan;
 use super::runs::Run;
@@ -14,6 +16,8 @@ use crate::blocks::{Draft, Rewrite, Row, Sequence, SequenceId};
 
 /// With so many more entries, one sequence can fill a round.
 const FURTHER_TURNS: usize = 7;
+/// An entry that another gateway has under way arrives within this time.
+const ARRIVAL: Duration = Duration::from_secs(1);
 
 /// Whether large bodies are copied into the blocks, or stay where they are.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -185,6 +189,11 @@ async fn rewrite<P: Wanted>(
             cleaner.totals.lock().copied_bytes += bytes;
         }
         ahead = next.into_iter().zip(next_rows).map(|it| (it.0.id(), it)).collect();
+    }
+    if seen() > known {
+        // Each is the last writer until the other's entry arrives. Without a pause they would take
+        // turns, and every other copy would be void.
+        sleep(ARRIVAL).await;
     }
     Ok(failed)
 }

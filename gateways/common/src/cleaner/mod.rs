@@ -359,6 +359,12 @@ impl Cleaner {
         self.observed.lock().works
     }
 
+    /// Whether no other gateway has written a block or checkpoint since this one has, or took over.
+    fn is_last_writer(&self) -> bool {
+        let work_end = self.observed.lock().work_end;
+        work_end <= *self.own_work_end.lock()
+    }
+
     /// To be called for each entry before it is applied.
     pub fn note(&self, entry: &Entry) {
         self.observed.lock().note(entry, self.name);

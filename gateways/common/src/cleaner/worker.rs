@@ -205,8 +205,8 @@ impl<S: Tenant> Worker<S> {
         Ok(has_trimmed || agenda.may_leave_work())
     }
 
-    /// Returns whether it has trimmed. A job that fails ends the list, unless it is the copy of one
-    /// sequence.
+    /// Returns whether it has trimmed. The list ends once another gateway cleans, and with a job
+    /// that fails, unless that is the copy of one sequence.
     async fn carry_out(
         &mut self,
         agenda: &Agenda<'_>,
@@ -230,6 +230,9 @@ impl<S: Tenant> Worker<S> {
         let writing = async {
             let mut copied = Ok(());
             for job in &agenda.jobs {
+                if !cleaner.is_last_writer() && self.wishes.is_empty() {
+                    break;
+                }
                 match job {
                     Job::Gather(loose) => jobs::gather(&**service, loose, *sizes).await?,
                     Job::Checkpoint => {
@@ -457,9 +460,7 @@ impl<S: Tenant> Worker<S> {
 
     /// Whether this gateway has written the last block or checkpoint, or an operator has asked it.
     fn cleans(&self) -> bool {
-        let cleaner = self.service.cleaner();
-        let work_end = cleaner.observed.lock().work_end;
-        work_end <= *cleaner.own_work_end.lock() || !self.wishes.is_empty()
+        self.service.cleaner().is_last_writer() || !self.wishes.is_empty()
     }
 
     /// Whether this gateway cleans, or has waited long enough for the one that does.
