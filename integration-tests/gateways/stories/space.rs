@@ -176,10 +176,9 @@ pub(super) async fn archive_down(world: World) -> Checked<String> {
     let archived = Archive::open(URL).await.map_err(|why| format!("hole: {why}"))?.ranges();
     let has_all = archived.first().is_some_and(|it| it.start == Offset::ZERO && it.end >= start);
     require!(has_all, "hole: the log begins at {start}, and the archive has {archived:?}");
-    // Each gateway may lose one race.
     let void = void_copies(&scene, holds.end, value_bytes).await?;
-    require!(void < shape.daemons, "wasted: the cleaners have written {void} void copies");
-    Ok(format!("records are taken again, after {void} void copies"))
+    require!(void == 0, "wasted: the cleaners have written {void} void copies");
+    Ok("records are taken again".to_owned())
 }
 
 /// An endless topic exceeds `keep.bytes_max`. A restart must copy nothing, and the copies that free

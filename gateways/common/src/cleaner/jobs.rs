@@ -38,6 +38,13 @@ struct Terms {
     bytes_max: u64,
 }
 
+/// Writes an entry without rewrites, and waits for those of other gateways. The last writer cleans.
+pub(super) async fn claim(cleaner: &Cleaner) -> Result<(), Setback> {
+    cleaner.append(&Draft::default()).await?;
+    sleep(ARRIVAL).await;
+    Ok(())
+}
+
 pub(super) async fn gather(
     service: &impl Tenant,
     loose: &[(SequenceId, bool)],

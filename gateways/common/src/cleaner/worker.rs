@@ -46,6 +46,8 @@ struct Worker<S: Tenant> {
     patience: Duration,
     /// Since when this gateway waits for another's work, and the last signs of that.
     takeover: Option<(Instant, [Offset; 3])>,
+    /// The cleaner's `own_work_end` when this gateway last started or took over.
+    took_over_at: Offset,
     wishes: Vec<Granted>,
     small_from: Place,
     /// See [`Facts::day_ago`], and when it was searched.
@@ -96,6 +98,7 @@ async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> I
         hold_saved: Instant::now(),
         patience: Duration::from_millis(rand::random_range(PATIENCE_MS)),
         takeover: None,
+        took_over_at: Offset::ZERO,
         wishes: Vec::new(),
         small_from: Place::default(),
         day_ago: None,
@@ -107,7 +110,7 @@ async fn run_rounds<S: Tenant>(service: Arc<S>, tell: impl Fn(&str) + Send) -> I
     // It works until it sees that another gateway does. After a crash it applies its own last
     // blocks again, which must not count as another's.
     let _ = cleaner.progress.catch_up().await;
-    *cleaner.own_work_end.lock() = cleaner.progress.applied();
+    worker.take_over(cleaner.progress.applied());
     loop {
         let began_at = cleaner.progress.applied();
         let outcome = Box::pin(worker.round()).await;
@@ -180,6 +183,8 @@ impl<S: Tenant> Worker<S> {
             small: &survey.small,
             idle_hold: self.idle.due(facts),
             slows_producers: report.is_behind,
+            may_have_rivals: !cleaner.is_last_writer()
+                || *cleaner.own_work_end.lock() == self.took_over_at,
             applied: cleaner.progress.applied(),
             has_service_work: service.has_work(&mut self.jobs, &report),
         };
@@ -234,6 +239,7 @@ impl<S: Tenant> Worker<S> {
                     break;
                 }
                 match job {
+                    Job::Claim => jobs::claim(cleaner).await?,
                     Job::Gather(loose) => jobs::gather(&**service, loose, *sizes).await?,
                     Job::Checkpoint => {
                         self.checkpoint = Some((service.write_checkpoint().await?, 0));
@@ -465,8 +471,7 @@ impl<S: Tenant> Worker<S> {
 
     /// Whether this gateway cleans, or has waited long enough for the one that does.
     fn may_work(&mut self, is_due: bool, look: &Look) -> bool {
-        let cleaner = self.service.cleaner();
-        let work_end = cleaner.observed.lock().work_end;
+        let work_end = self.service.cleaner().observed.lock().work_end;
         if self.cleans() {
             self.takeover = None;
             return true;
@@ -481,9 +486,15 @@ impl<S: Tenant> Worker<S> {
         };
         let takes_over = is_due && since.elapsed() >= patience;
         if takes_over {
-            *cleaner.own_work_end.lock() = work_end;
+            self.take_over(work_end);
         }
         takes_over
+    }
+
+    /// This gateway cleans until another one writes behind `end`.
+    fn take_over(&mut self, end: Offset) {
+        self.took_over_at = end;
+        *self.service.cleaner().own_work_end.lock() = end;
     }
 
     fn tell_obstacles(&self, Look { facts, plan, .. }: &Look) {

@@ -11,6 +11,8 @@ use crate::blocks::SequenceId;
 /// Something that a round appends to the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::cleaner) enum Job<'a> {
+    /// Settles which gateway does the other jobs.
+    Claim,
     /// Puts the loose rows of these sequences into blocks, with `true` also those that fill none.
     Gather(&'a [(SequenceId, bool)]),
     Checkpoint,
@@ -33,6 +35,8 @@ pub(in crate::cleaner) struct Backlog<'a> {
     pub(in crate::cleaner) idle_hold: Option<&'a HeldCursor>,
     pub(in crate::cleaner) has_service_work: bool,
     pub(in crate::cleaner) slows_producers: bool,
+    /// Unless this gateway has written the last block or checkpoint, others may begin the same jobs.
+    pub(in crate::cleaner) may_have_rivals: bool,
     /// How far the log is applied by now.
     pub(in crate::cleaner) applied: Offset,
 }
@@ -76,8 +80,7 @@ impl Facts {
     }
 
     pub(in crate::cleaner) fn agenda<'a>(&self, plan: &Plan, backlog: Backlog<'a>) -> Agenda<'a> {
-        let Backlog { loose, small, idle_hold, has_service_work, slows_producers, applied } =
-            backlog;
+        let Backlog { loose, small, idle_hold, has_service_work, applied, .. } = backlog;
         let mut jobs = Vec::new();
         if !loose.is_empty() && plan.budget.allows(Purpose::Tidying, applied) {
             jobs.push(Job::Gather(loose));
@@ -92,9 +95,14 @@ impl Facts {
         if has_service_work {
             jobs.push(Job::ServiceWork);
         }
-        let may_merge = plan.budget.allows(Purpose::Data, applied) && !slows_producers;
-        if !small.is_empty() && may_merge {
+        let has_room = plan.budget.allows(Purpose::Data, applied);
+        if !small.is_empty() && has_room && !backlog.slows_producers {
             jobs.push(Job::Merge(small));
+        }
+        // The reserve has no room for the same copy or checkpoint from each gateway.
+        let takes_reserve = jobs.iter().any(|it| matches!(it, Job::Checkpoint | Job::Copy));
+        if takes_reserve && !has_room && backlog.may_have_rivals {
+            jobs = vec![Job::Claim];
         }
         let first_segment_end = self.holds.start + Length::new(self.holds.segment_bytes_max);
         Agenda {

@@ -415,6 +415,20 @@ fn policy_4_copies_come_before_the_services_work_and_before_merging() {
 }
 
 #[test]
+fn policy_4_rivals_claim_the_work_before_they_write_into_the_reserve() {
+    let jobs = |free, saved_at, pieces, may_have_rivals| {
+        let facts = Facts { saved: saved(saved_at), ..facts(30_000) }.with_free(free, free);
+        agenda(&facts, pieces, Backlog { may_have_rivals, ..Backlog::default() }).jobs
+    };
+    let old = || vec![piece(0..50)];
+    assert_eq!(jobs(3999, 30_000, old(), true), [Job::Claim]);
+    assert_eq!(jobs(3999, 30_000, old(), false), [Job::Copy]);
+    assert_eq!(jobs(4000, 30_000, old(), true), [Job::Copy]);
+    assert_eq!(jobs(3999, 0, Vec::new(), true), [Job::Claim]);
+    assert_eq!(jobs(3999, 30_000, Vec::new(), true), []);
+}
+
+#[test]
 fn policy_4_merging_stops_with_clients_data_and_gathering_stops_later() {
     let jobs = |free, slows_producers| {
         let backlog =
