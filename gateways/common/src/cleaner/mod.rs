@@ -131,16 +131,18 @@ pub struct Setback {
     is_passing: bool,
     /// Whether only the job for one sequence has failed, so that the others may go on at once.
     is_of_one: bool,
+    /// Whether the round's budget is spent.
+    lacks_room: bool,
 }
 
 impl Setback {
     /// One that somebody has to cure.
     pub fn lasting(why: impl ToString) -> Self {
-        Self { why: why.to_string(), is_passing: false, is_of_one: false }
+        Self { why: why.to_string(), is_passing: false, is_of_one: false, lacks_room: false }
     }
 
     pub fn passing(why: impl ToString) -> Self {
-        Self { why: why.to_string(), is_passing: true, is_of_one: false }
+        Self { is_passing: true, ..Self::lasting(why) }
     }
 
     /// For work on another thread. The panic's text is in the log.
@@ -397,7 +399,8 @@ impl Cleaner {
         if self.report.lock().budget.allows(Purpose::Freeing, end) {
             Ok(())
         } else {
-            Err(Setback::lasting("the nodes lack the space for its next entry"))
+            let why = "the nodes lack the space for its next entry";
+            Err(Setback { lacks_room: true, ..Setback::lasting(why) })
         }
     }
 

@@ -210,8 +210,8 @@ impl<S: Tenant> Worker<S> {
         Ok(has_trimmed || agenda.may_leave_work())
     }
 
-    /// Returns whether it has trimmed. The list ends once another gateway cleans, and with a job
-    /// that fails, unless that is the copy of one sequence.
+    /// Returns whether it has trimmed, or made way for a trim. The list ends once another gateway
+    /// cleans, and with a job that fails, unless that is the copy of one sequence.
     async fn carry_out(
         &mut self,
         agenda: &Agenda<'_>,
@@ -259,9 +259,15 @@ impl<S: Tenant> Worker<S> {
             }
             copied
         };
+        let works = cleaner.works();
         // Neither may keep the other from its turn: on full disks the nodes take only some writes.
         let (trimmed, written) = tokio::join!(freeing, writing);
-        trimmed.and_then(|has_trimmed| written.map(|()| has_trimmed))
+        let has_trimmed = trimmed?;
+        match written {
+            // The next round finds the room that this trim, or the one behind these copies, frees.
+            Err(it) if it.lacks_room && (has_trimmed || cleaner.works() > works) => Ok(true),
+            written => written.map(|()| has_trimmed),
+        }
     }
 
     /// `None` if the service has no hold.
