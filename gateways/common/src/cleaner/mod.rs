@@ -296,7 +296,7 @@ pub struct Cleaner {
     /// Wakes the cleaner's reads from the archive while a producer waits or is refused.
     is_pressed: Notify,
     observed: Mutex<Observed>,
-    /// The last block or checkpoint of this gateway ends here.
+    /// The last block, claim or checkpoint of this gateway ends here.
     own_work_end: Mutex<Offset>,
     report: Mutex<Report>,
     /// While space is short: see [`Shortage::reach`].
@@ -361,7 +361,7 @@ impl Cleaner {
         self.observed.lock().works
     }
 
-    /// Whether no other gateway has written a block or checkpoint since this one has, or took over.
+    /// Whether no other gateway has done the cleaner's work since this one has, or took over.
     fn is_last_writer(&self) -> bool {
         let work_end = self.observed.lock().work_end;
         work_end <= *self.own_work_end.lock()

@@ -6,7 +6,7 @@ use loglog_client::{Entry, Offset};
 #[derive(Debug, Default)]
 pub(super) struct Observed {
     pub(super) owners: Owners,
-    /// The end of the last block or checkpoint of this service, by any gateway.
+    /// The end of the last block, claim or checkpoint of this service, by any gateway.
     pub(super) work_end: Offset,
     /// How many entries with this service's blocks or checkpoints this gateway has seen.
     pub(super) works: u64,

@@ -183,8 +183,7 @@ impl<S: Tenant> Worker<S> {
             small: &survey.small,
             idle_hold: self.idle.due(facts),
             slows_producers: report.is_behind,
-            may_have_rivals: !cleaner.is_last_writer()
-                || *cleaner.own_work_end.lock() == self.took_over_at,
+            must_claim: self.must_claim(),
             applied: cleaner.progress.applied(),
             has_service_work: service.has_work(&mut self.jobs, &report),
         };
@@ -206,7 +205,10 @@ impl<S: Tenant> Worker<S> {
             return Ok(true);
         }
         let has_trimmed = self.carry_out(&agenda, &look, &report).await?;
-        self.tell_obstacles(&look);
+        // A claim does not show that the jobs which have failed would now succeed.
+        if agenda.jobs != [Job::Claim] {
+            self.tell_obstacles(&look);
+        }
         Ok(has_trimmed || agenda.may_leave_work())
     }
 
@@ -243,7 +245,10 @@ impl<S: Tenant> Worker<S> {
                     Job::Gather(loose) => jobs::gather(&**service, loose, *sizes).await?,
                     Job::Checkpoint => {
                         self.checkpoint = Some((service.write_checkpoint().await?, 0));
-                        *cleaner.own_work_end.lock() = cleaner.log.end().await?;
+                        let end = cleaner.log.end().await?;
+                        *cleaner.own_work_end.lock() = end;
+                        // The next job would take a late piece for another gateway's.
+                        cleaner.progress.reach(end).await?;
                     }
                     Job::Copy => {
                         self.copied_at = Some(Instant::now());
@@ -473,6 +478,13 @@ impl<S: Tenant> Worker<S> {
     /// Whether this gateway has written the last block or checkpoint, or an operator has asked it.
     fn cleans(&self) -> bool {
         self.service.cleaner().is_last_writer() || !self.wishes.is_empty()
+    }
+
+    /// A wish waits for no other gateway, so two that have one would claim in turns for ever.
+    fn must_claim(&self) -> bool {
+        let cleaner = self.service.cleaner();
+        let has_written = *cleaner.own_work_end.lock() != self.took_over_at;
+        self.wishes.is_empty() && !(has_written && cleaner.is_last_writer())
     }
 
     /// Whether this gateway cleans, or has waited long enough for the one that does.

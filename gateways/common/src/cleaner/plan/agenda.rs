@@ -35,8 +35,8 @@ pub(in crate::cleaner) struct Backlog<'a> {
     pub(in crate::cleaner) idle_hold: Option<&'a HeldCursor>,
     pub(in crate::cleaner) has_service_work: bool,
     pub(in crate::cleaner) slows_producers: bool,
-    /// Unless this gateway has written the last block or checkpoint, others may begin the same jobs.
-    pub(in crate::cleaner) may_have_rivals: bool,
+    /// Whether this gateway has only started or taken over, so that others may begin the same jobs.
+    pub(in crate::cleaner) must_claim: bool,
     /// How far the log is applied by now.
     pub(in crate::cleaner) applied: Offset,
 }
@@ -100,8 +100,9 @@ impl Facts {
             jobs.push(Job::Merge(small));
         }
         // The reserve has no room for the same copy or checkpoint from each gateway.
-        let takes_reserve = jobs.iter().any(|it| matches!(it, Job::Checkpoint | Job::Copy));
-        if takes_reserve && !has_room && backlog.may_have_rivals {
+        let is_in_reserve = !has_room && plan.budget.allows(Purpose::Freeing, applied);
+        let writes_much = jobs.iter().any(|it| matches!(it, Job::Checkpoint | Job::Copy));
+        if is_in_reserve && writes_much && backlog.must_claim {
             jobs = vec![Job::Claim];
         }
         let first_segment_end = self.holds.start + Length::new(self.holds.segment_bytes_max);

@@ -416,9 +416,9 @@ fn policy_4_copies_come_before_the_services_work_and_before_merging() {
 
 #[test]
 fn policy_4_rivals_claim_the_work_before_they_write_into_the_reserve() {
-    let jobs = |free, saved_at, pieces, may_have_rivals| {
+    let jobs = |free, saved_at, pieces, must_claim| {
         let facts = Facts { saved: saved(saved_at), ..facts(30_000) }.with_free(free, free);
-        agenda(&facts, pieces, Backlog { may_have_rivals, ..Backlog::default() }).jobs
+        agenda(&facts, pieces, Backlog { must_claim, ..Backlog::default() }).jobs
     };
     let old = || vec![piece(0..50)];
     assert_eq!(jobs(3999, 30_000, old(), true), [Job::Claim]);
@@ -426,6 +426,10 @@ fn policy_4_rivals_claim_the_work_before_they_write_into_the_reserve() {
     assert_eq!(jobs(4000, 30_000, old(), true), [Job::Copy]);
     assert_eq!(jobs(3999, 0, Vec::new(), true), [Job::Claim]);
     assert_eq!(jobs(3999, 30_000, Vec::new(), true), []);
+    // A service without a checkpoint writes one even where no claim fits.
+    let facts = Facts { saved: None, ..facts(30_000) }.with_free(100, 100);
+    let backlog = Backlog { must_claim: true, ..Backlog::default() };
+    assert_eq!(agenda(&facts, Vec::new(), backlog).jobs, [Job::Checkpoint]);
 }
 
 #[test]
