@@ -134,7 +134,7 @@ impl Place {
     ) -> Result<(), ArchiveError> {
         let found = match (self.store.description().await, last) {
             (Ok(None), _) if (self.was_known && last.is_some()) || self.is_expected().await? => {
-                return self.describe_again(position.ok_or_else(|| self.missing())?).await;
+                return self.describe_again(position.ok_or_else(|| self.missing())?, false).await;
             }
             (Ok(None), Some(_)) => {
                 let why = "it has segments and no archive.json: choose an empty folder, or write \
@@ -162,23 +162,30 @@ impl Place {
     pub(crate) async fn confirm(&mut self, position: Offset) -> Result<(), ArchiveError> {
         match self.store.description().await {
             Ok(Some(description)) => self.check_cluster(description.cluster),
-            Ok(None) | Err(ArchiveError::Cold { .. }) => self.describe_again(position).await,
+            Ok(None) => self.describe_again(position, false).await,
+            Err(ArchiveError::Cold { .. }) => self.describe_again(position, true).await,
             Err(error) => Err(error),
         }
     }
 
     /// An upload may have gone to a bare mount point. So only objects from before `position` prove
-    /// that the archive is here, and lacks nothing but its description.
-    async fn describe_again(&mut self, position: Offset) -> Result<(), ArchiveError> {
+    /// that the archive is here, and lacks nothing but its description. At position 0 there are
+    /// none, so the description must be merely cold, or the log must expect no archive.
+    async fn describe_again(
+        &mut self,
+        position: Offset,
+        is_cold: bool,
+    ) -> Result<(), ArchiveError> {
         let objects = self.store.list(Offset::ZERO).await?;
         let newest =
             objects.iter().filter(|it| !it.is_gone()).max().ok_or_else(|| self.missing())?;
         let has_origin = self.store.origin().await?.is_some();
-        let is_here = position == Offset::ZERO
+        let is_here = (position == Offset::ZERO && (is_cold || !self.is_expected().await?))
             || has_older_segments(&objects, position)
             || has_origin
             || FormerOrigin::of(&self.url).await?.is_some();
         if !is_here {
+            self.doubt();
             return Err(self.missing());
         }
         self.check_cluster(self.store.header_of_any_log(newest).await?.cluster)?;

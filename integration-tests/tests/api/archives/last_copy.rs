@@ -212,6 +212,34 @@ fn s49_a_bare_mount_point_gets_nothing_and_the_archive_no_hole() {
     assert_eq!(run!(0, "read --endpoints {url}").lines().count() as u64, ENTRIES + 400);
 }
 
+/// As if the share had gone just before an upload.
+#[test]
+fn s49_a_misplaced_first_segment_makes_no_archive_of_a_bare_mount_point() {
+    let dir = Scratch::new();
+    let (url, away) = (dir.path("old"), dir.path("away"));
+    let (node, log) = daemon(&dir, "data", "old");
+    append(&log, 0..1);
+    until("the first upload", DEADLINE, || {
+        fs::exists(&url).unwrap() && !files(&url, ".part").is_empty()
+    });
+    until_well(&log);
+    node.stop();
+    fs::rename(&url, &away).unwrap();
+    fs::create_dir(&url).unwrap();
+    for part in files(&away, ".part") {
+        fs::copy(&part, dir.0.path().join("old").join(part.file_name().unwrap())).unwrap();
+    }
+    let (node, log) = daemon(&dir, "data", "old");
+    until_told(&log, "archive_missing");
+    assert!(files(&url, "archive.json").is_empty());
+    append(&log, 1..ENTRIES);
+    fs::rename(&url, dir.path("bare")).unwrap();
+    fs::rename(&away, &url).unwrap();
+    until("most entries have left the node", DEADLINE, || start(&log) > 200 << 10);
+    let read = run!(0, "read --endpoints {url},{}", node.address());
+    assert_eq!(read.lines().count() as u64, ENTRIES);
+}
+
 #[test]
 fn s49_a_lost_archive_begins_anew_once_its_loss_is_accepted() {
     let dir = Scratch::new();
