@@ -198,8 +198,8 @@ async fn rewrite<P: Wanted>(
         ahead = next.into_iter().zip(next_rows).map(|it| (it.0.id(), it)).collect();
     }
     if seen() > known {
-        // Each is the last writer until the other's entry arrives. Without a pause they would take
-        // turns, and every other copy would be void.
+        // Two gateways have written at once. Each is the last writer until the other's entry
+        // arrives, so without a pause they would take turns, and every other copy would be void.
         sleep(ARRIVAL).await;
     }
     Ok(failed)

@@ -480,7 +480,8 @@ impl<S: Tenant> Worker<S> {
         self.service.cleaner().is_last_writer() || !self.wishes.is_empty()
     }
 
-    /// A wish waits for no other gateway, so two that have one would claim in turns for ever.
+    /// Whether this gateway is not yet the cleaner by a write of its own. One with an operator's
+    /// wish needs no claim: it waits for nobody, so two of them would claim in turns for ever.
     fn must_claim(&self) -> bool {
         let cleaner = self.service.cleaner();
         let has_written = *cleaner.own_work_end.lock() != self.took_over_at;
