@@ -20,7 +20,7 @@ use loglog_proto::response::{ResponseBody, Status};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::daemon::signal;
+use crate::daemon::{freeze, signal};
 use crate::layout::{Layout, NodeLocation};
 use crate::raw::RawClient;
 use crate::socket_threads;
@@ -366,8 +366,9 @@ impl Cluster {
         within("it ends", DEADLINE, || child.try_wait().expect("a child can be asked")).0
     }
 
+    /// Returns once the node can answer nothing more.
     pub fn freeze(&self, id: u32) {
-        signal(self.process(id), "STOP");
+        freeze(self.process(id));
     }
 
     pub fn thaw(&self, id: u32) {

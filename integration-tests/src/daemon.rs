@@ -229,7 +229,8 @@ impl Drop for Daemon {
     }
 }
 
-/// Sends a signal to one process.
+/// Sends a signal to one process. To stop it, use [`freeze`]: its other threads go on working until
+/// the one that gets the signal has had its turn.
 ///
 /// # Panics
 /// If it cannot be sent.

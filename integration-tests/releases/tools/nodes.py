@@ -142,7 +142,7 @@ def cluster(programs: Programs, to: Path, control: int) -> None:
         until("all is committed", lambda: all(mark(place.folder / id) == end for id in names))
 
         # The followers find the entry in their sockets when the leader can commit it no more.
-        place.signal(signal.SIGSTOP, *followers)
+        place.freeze(*followers)
         place.start("change", leader.line(change))
         until("the leader writes", lambda: control in above_the_mark(place.folder / "1"))
         place.kill("change", leader.name)

@@ -149,6 +149,12 @@ class Workplace:
         for name in names:
             self.processes[name].send_signal(number)
 
+    def freeze(self, *names: str) -> None:
+        """Returns once all threads of these processes have stopped."""
+        self.signal(signal.SIGSTOP, *names)
+        for name in names:
+            os.waitid(os.P_PID, self.processes[name].pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
     def stop(self, name: str) -> int:
         """Asks a process to end, and returns its exit code."""
         self.signal(signal.SIGTERM, name)

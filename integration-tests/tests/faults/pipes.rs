@@ -4,7 +4,7 @@ use std::io::{BufRead, BufReader, Write as _};
 use std::net::TcpStream;
 use std::process::{Command, Stdio};
 
-use loglog_integration_tests::daemon::signal;
+use loglog_integration_tests::daemon::{freeze, signal};
 use loglog_integration_tests::layout::NodeLocation;
 use loglog_integration_tests::{RawClient, raw, until};
 use loglog_proto::request::RequestBody;
@@ -68,7 +68,7 @@ fn lines_behind_a_failed_one_are_not_appended() {
         let lines: String = (1..400_000).map(|line| format!("{line}\n")).collect();
         let _ = input.write_all(lines.as_bytes());
     });
-    signal(node.id(), "STOP");
+    freeze(node.id());
     until("it gives up", DEADLINE, || append.try_wait().unwrap().is_some());
     signal(node.id(), "CONT");
     feed.join().unwrap();

@@ -10,6 +10,7 @@ use std::{fmt, fs};
 
 use loglog_integration_tests::checker::Enough;
 use loglog_integration_tests::clock::now;
+use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::history::Trim;
 use loglog_integration_tests::loop_fs::Kind;
 use loglog_integration_tests::{Cluster, Layout, Load, LoadOptions, LoopFs, RawClient, until};
@@ -128,7 +129,8 @@ impl Site {
         // nobody hears of that.
         let is_deaf = ids.iter().any(|id| self.disks[id].kind() == Kind::Xfs);
         for id in ids.iter().filter(|_| is_deaf) {
-            self.cluster.freeze(*id);
+            // Unlike `freeze`, this lets the cut meet a thread that waits for its disk.
+            signal(self.cluster.process(*id), "STOP");
             let tasks = format!("/proc/{}/task", self.cluster.process(*id));
             until("the node stands still", DEADLINE, || {
                 let mut states = fs::read_dir(&tasks).unwrap().map(|task| {

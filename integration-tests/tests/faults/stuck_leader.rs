@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use loglog::{Client, block_on};
-use loglog_integration_tests::daemon::freeze;
 use loglog_integration_tests::{Cluster, RawClient, raw, until};
 use loglog_proto::manage::{Change, Manage};
 use loglog_proto::request::RequestBody;
@@ -76,7 +75,7 @@ fn s46_a_leader_without_a_majority_lists_no_names() {
     let mut client = RawClient::connect(cluster.client(leader));
     let others: Vec<u32> = cluster.ids().filter(|id| *id != leader).collect();
     for id in others.iter() {
-        freeze(cluster.process(*id));
+        cluster.freeze(*id);
     }
     let answer = client.ask(list());
     assert!(matches!(&answer, ResponseBody::Refused(it) if it.code.is_retryable()), "{answer:?}");

@@ -2,7 +2,7 @@
 
 use std::net::TcpStream;
 
-use loglog_integration_tests::daemon::signal;
+use loglog_integration_tests::daemon::{freeze, signal};
 use loglog_integration_tests::{Daemon, until, within};
 use tempfile::TempDir;
 
@@ -80,7 +80,7 @@ fn a_stop_answers_requests_that_arrive_with_the_signal() {
     for it in clients.iter_mut() {
         assert_eq!(it.ask("GET", "s", "", "").unwrap().status, 200);
     }
-    signal(gateway.process.0.id(), "STOP");
+    freeze(gateway.process.0.id());
     clients.extend((0..10).map(connect));
     for it in clients.iter_mut() {
         it.send(&Http::request("POST", "s", TEXT, "!")).unwrap();

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Stdio;
 
 use loglog::{Client, Offset, block_on};
-use loglog_integration_tests::daemon::signal;
+use loglog_integration_tests::daemon::{freeze, signal};
 use loglog_integration_tests::layout::reserve_port;
 use loglog_integration_tests::until;
 
@@ -289,7 +289,7 @@ fn an_old_store_is_kept_after_an_accepted_loss_and_can_still_be_converted() {
 fn an_old_store_is_also_kept_if_its_gateway_runs_while_another_converts_without_it() {
     let site = Site::trimmed();
     let old = site.start("gateway").waiting_for("`loglog upgrade`");
-    signal(old.process.0.id(), "STOP");
+    freeze(old.process.0.id());
     site.loglog("upgrade");
     let _mistaken = site.start("empty --accept-loss").ready();
     signal(old.process.0.id(), "CONT");

@@ -65,7 +65,7 @@ fn writes_without_a_node_get_503_or_are_given_up_and_none_is_written() {
 fn only_the_write_in_flight_to_a_frozen_node_is_in_doubt() {
     let dir = tempfile::tempdir().unwrap();
     let (_, node, gateway) = start(dir.path());
-    signal(node.id(), "STOP");
+    freeze(node.id());
     give_up(&gateway, "POST", " doubtful");
     wait_until_cut_off(&gateway);
     retry_and_give_up(&gateway);
