@@ -319,11 +319,7 @@ impl Archiver {
             self.known = None;
         }
         if !self.place.is_known() {
-            let position = match self.position.at() {
-                Some(at) => Some(at),
-                None => within_wait(self.position.look_up()).await.ok().flatten(),
-            };
-            self.place.identify(last, position).await?;
+            self.place.identify(last).await?;
         }
         Ok(())
     }
@@ -406,14 +402,14 @@ impl Archiver {
     async fn verify(&mut self, range: Range<Offset>) -> Result<(), ArchiveError> {
         let mut at = range.start.max(self.log.known_ends().await?.start);
         if at < range.end {
-            self.place.confirm(range.start).await?;
+            self.place.confirm().await?;
         }
         while at < range.end {
             let segment = self.log.segment_at(at).await?.segment.ok_or_else(too_old)?;
             let object = Object::of(segment.base_offset..segment.end, Form::Sealed);
             if !self.has(&object).await? {
                 self.upload(&segment.header(self.place.cluster()), object).await?;
-                self.place.confirm(range.start).await?;
+                self.place.confirm().await?;
                 if !self.has(&object).await? {
                     let object = format!("{}/{}", self.place.store.url, object.name());
                     let why = "the store does not return what was uploaded".to_owned();

@@ -19,6 +19,13 @@ pub enum ArchiveError {
          good, run `loglog archive forget {url}`, and a new one begins there"
     )]
     Missing { url: String },
+    /// The place has objects of this log, but no `archive.json`. Nothing is written.
+    #[error(
+        "{url} has objects but no archive.json: mount its share, since uploads may have gone to the \
+         bare mount point. If this is the archive, write {description} to that file. If the archive \
+         is lost for good, delete these objects and run `loglog archive forget {url}`"
+    )]
+    Undescribed { url: String, description: String },
     /// The older archive at this URL has what the nodes no longer have, and cannot be read.
     #[error(
         "the old archive {url} is still needed, but {why}. Bring it back. If it is lost for good, \
@@ -86,9 +93,11 @@ impl ArchiveError {
     #[must_use]
     pub const fn is_retryable(&self) -> bool {
         match self {
-            Self::Store { .. } | Self::Gone { .. } | Self::Missing { .. } | Self::Origin { .. } => {
-                true
-            }
+            Self::Store { .. }
+            | Self::Gone { .. }
+            | Self::Missing { .. }
+            | Self::Undescribed { .. }
+            | Self::Origin { .. } => true,
             Self::Log(error) => error.is_retryable(),
             _ => false,
         }

@@ -12,8 +12,7 @@ use crate::error::ArchiveError;
 use crate::object::Object;
 use crate::origin::Origin;
 use crate::records::{Record, is_expected};
-use crate::store::{Description, Store, folder_of};
-use crate::takeover::FormerOrigin;
+use crate::store::{Description, Store, encode, folder_of};
 
 /// The level of a description that cannot be read. It is below all others, so it is written again.
 const UNREADABLE: u32 = 0;
@@ -27,8 +26,6 @@ pub(crate) struct Place {
     cluster: ClusterId,
     /// The level in the archive's description, once that is known to be this log's.
     level: Option<u32>,
-    /// Whether the archive was seen here.
-    was_known: bool,
     /// `None` for an archiver that does not last.
     lasting: Option<Lasting>,
 }
@@ -86,7 +83,6 @@ impl Place {
             url: url.to_owned(),
             cluster: log.cluster().await?,
             level: None,
-            was_known: false,
             lasting,
         })
     }
@@ -126,22 +122,10 @@ impl Place {
     }
 
     /// Makes sure that the place is this log's archive, or empty and new. `last` is the newest
-    /// object that it has listed, and `position` where the archiver's cursor stands, if known.
-    pub(crate) async fn identify(
-        &mut self,
-        last: Option<Object>,
-        position: Option<Offset>,
-    ) -> Result<(), ArchiveError> {
+    /// object that it has listed.
+    pub(crate) async fn identify(&mut self, last: Option<Object>) -> Result<(), ArchiveError> {
         let found = match (self.store.description().await, last) {
-            (Ok(None), _) if (self.was_known && last.is_some()) || self.is_expected().await? => {
-                return self.describe_again(position.ok_or_else(|| self.missing())?, false).await;
-            }
-            (Ok(None), Some(_)) => {
-                let why = "it has segments and no archive.json: choose an empty folder, or write \
-                    that file again (docs/reference/format.md)"
-                    .to_owned();
-                return Err(ArchiveError::Unusable { url: self.url.clone(), why });
-            }
+            (Ok(None), _) => self.check_new(last.is_some()).await.map(|()| None)?,
             // Each header names the log, too.
             (Err(ArchiveError::Cold { .. }), Some(last)) => {
                 Some((self.store.header_of_any_log(&last).await?.cluster, UNREADABLE))
@@ -151,48 +135,51 @@ impl Place {
         };
         if let Some((cluster, _)) = found {
             self.check_cluster(cluster)?;
-            self.was_known = true;
         }
         self.level = found.map(|(_, level)| level);
         Ok(())
     }
 
-    /// Reads the description of an archive that is known. A bucket's rule for old objects deletes
-    /// that one first, or moves it to cold storage, and then it is written again.
-    pub(crate) async fn confirm(&mut self, position: Offset) -> Result<(), ArchiveError> {
+    /// Makes sure that an archive may begin in this place, which has no description.
+    ///
+    /// No object proves that the archive is here: each may have gone to a bare mount point, in this
+    /// outage or an earlier one. So only an operator can put a lost description back.
+    async fn check_new(&mut self, has_objects: bool) -> Result<(), ArchiveError> {
+        if has_objects {
+            let line = encode(&self.description_of_objects().await?);
+            let description = String::from_utf8_lossy(&line).trim_end().to_owned();
+            return Err(ArchiveError::Undescribed { url: self.url.clone(), description });
+        }
+        if self.is_expected().await? { Err(self.missing()) } else { Ok(()) }
+    }
+
+    /// Reads the description of an archive that is known. If a bucket's rule has moved it to cold
+    /// storage, it is written again.
+    pub(crate) async fn confirm(&mut self) -> Result<(), ArchiveError> {
         match self.store.description().await {
             Ok(Some(description)) => self.check_cluster(description.cluster),
-            Ok(None) => self.describe_again(position, false).await,
-            Err(ArchiveError::Cold { .. }) => self.describe_again(position, true).await,
+            Ok(None) => {
+                self.doubt();
+                Err(self.missing())
+            }
+            Err(ArchiveError::Cold { .. }) => {
+                let description = self.description_of_objects().await?;
+                self.write_description(description).await
+            }
             Err(error) => Err(error),
         }
     }
 
-    /// An upload may have gone to a bare mount point. So only objects from before `position` prove
-    /// that the archive is here, and lacks nothing but its description. At position 0 there are
-    /// none, so the description must be merely cold, or the log must expect no archive.
-    async fn describe_again(
-        &mut self,
-        position: Offset,
-        is_cold: bool,
-    ) -> Result<(), ArchiveError> {
+    /// The description that fits the objects in this place, which must be this log's.
+    async fn description_of_objects(&self) -> Result<Description, ArchiveError> {
         let objects = self.store.list(Offset::ZERO).await?;
         let newest =
             objects.iter().filter(|it| !it.is_gone()).max().ok_or_else(|| self.missing())?;
-        let has_origin = self.store.origin().await?.is_some();
-        let is_here = (position == Offset::ZERO && (is_cold || !self.is_expected().await?))
-            || has_older_segments(&objects, position)
-            || has_origin
-            || FormerOrigin::of(&self.url).await?.is_some();
-        if !is_here {
-            self.doubt();
-            return Err(self.missing());
-        }
         self.check_cluster(self.store.header_of_any_log(newest).await?.cluster)?;
+        let has_origin = self.store.origin().await?.is_some();
         let has_gaps = has_origin || objects.iter().any(|it| it.statement().is_some());
         let (level, segment) = self.first_segment().await?;
-        self.write_description(level.max(if has_gaps { GAPS_IN_ARCHIVES } else { 0 }), &segment)
-            .await
+        Ok(self.description(level.max(if has_gaps { GAPS_IN_ARCHIVES } else { 0 }), &segment))
     }
 
     /// The level that a reader of the log's segments must know, and the first one.
@@ -205,13 +192,9 @@ impl Place {
         Description { cluster: self.cluster, level, segment_bytes_max: segment.bytes_max }
     }
 
-    async fn write_description(
-        &mut self,
-        level: u32,
-        segment: &SegmentStatus,
-    ) -> Result<(), ArchiveError> {
-        let level = level.max(self.level.unwrap_or_default());
-        self.store.describe(&self.description(level, segment)).await?;
+    async fn write_description(&mut self, wanted: Description) -> Result<(), ArchiveError> {
+        let level = wanted.level.max(self.level.unwrap_or_default());
+        self.store.describe(&Description { level, ..wanted }).await?;
         self.level = Some(level);
         Ok(())
     }
@@ -222,18 +205,19 @@ impl Place {
         level: u32,
         segment: &SegmentStatus,
     ) -> Result<(), ArchiveError> {
+        let description = self.description(level, segment);
         if self.level.is_none() {
             Store::create(&self.url)?;
-            self.store.describe_if_new(&self.description(level, segment)).await;
-            self.identify(None, None).await?;
+            self.store.describe_if_new(&description).await;
+            self.identify(None).await?;
         }
         if self.level.is_none() {
-            self.store.describe(&self.description(level, segment)).await?;
-            self.identify(None, None).await?;
+            self.store.describe(&description).await?;
+            self.identify(None).await?;
         }
         match self.level {
             None => Err(self.missing()),
-            Some(known) if known < level => self.write_description(level, segment).await,
+            Some(known) if known < level => self.write_description(description).await,
             Some(_) => Ok(()),
         }
     }
@@ -245,7 +229,7 @@ impl Place {
         let level = if origin.from < origin.to { level.max(GAPS_IN_ARCHIVES) } else { level };
         self.describe(level, &segment).await?;
         self.store.set_origin(origin).await?;
-        self.confirm(Offset::new(u64::MAX)).await?;
+        self.confirm().await?;
         self.store.origin().await?.ok_or_else(|| self.missing())?;
         Ok(self.record().await?)
     }
@@ -280,20 +264,14 @@ impl Place {
     /// Tries whether it could read and write the archive, and changes nothing there.
     pub(crate) async fn try_access(&mut self, has_objects: bool) -> Result<(), ArchiveError> {
         let found = match self.store.description().await {
-            Ok(None) if !has_objects && self.is_expected().await? => return Err(self.missing()),
-            Ok(None) | Err(ArchiveError::Cold { .. }) => return Ok(()),
+            Ok(None) => return self.check_new(has_objects).await,
+            Err(ArchiveError::Cold { .. }) => return Ok(()),
             Ok(Some(found)) => found,
             Err(error) => return Err(error),
         };
         self.check_cluster(found.cluster)?;
         self.store.try_writing(&found).await
     }
-}
-
-/// Whether there is more before `position` than the one copy that a takeover may have misplaced.
-fn has_older_segments(objects: &[Object], position: Offset) -> bool {
-    let mut older = objects.iter().filter(|it| it.base < position);
-    older.next().is_some_and(|it| it.base == Offset::ZERO || older.next().is_some())
 }
 
 /// The names of the records that the same node has written for this folder with another directory.
@@ -306,22 +284,4 @@ fn replaced_by(record: &Record, names: &[Name]) -> Vec<String> {
 
 pub(crate) fn too_old() -> Error {
     Error::Refused(Refusal::new(Code::Version, "update the node to archive it"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::object::Form;
-
-    #[test]
-    fn one_copy_of_a_takeover_does_not_make_a_bare_mount_point_the_archive() {
-        let segment = |base| Object::of(Offset::new(base)..Offset::new(base + 100), Form::Sealed);
-        let has_older = |bases: &[u64], position| {
-            let objects: Vec<_> = bases.iter().copied().map(segment).collect();
-            has_older_segments(&objects, Offset::new(position))
-        };
-        assert!(!has_older(&[200, 300], 300));
-        assert!(has_older(&[100, 200], 300));
-        assert!(has_older(&[0], 100));
-    }
 }

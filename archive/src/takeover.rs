@@ -190,7 +190,7 @@ impl Takeover {
 
     /// Stores a copy and reads it back. Then a damaged one of another name goes.
     async fn put(&mut self, new: &Archive, copy: Object, bytes: Bytes) -> Result<(), ArchiveError> {
-        // More than one copy on a bare mount point would pass for the archive.
+        // The copies would fill the disk below a bare mount point.
         match new.store.description().await {
             Ok(Some(_)) | Err(ArchiveError::Cold { .. }) => {}
             Ok(None) => return Err(ArchiveError::Missing { url: self.url.clone() }),

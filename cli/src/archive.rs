@@ -114,7 +114,9 @@ pub(crate) fn round_interval(every: Duration) -> Duration {
 pub(crate) fn pause_after(error: &ArchiveError) -> Option<Duration> {
     match error {
         ArchiveError::Cold { .. } => Some(COLD_PAUSE),
-        ArchiveError::Missing { .. } | ArchiveError::Origin { .. } => Some(MISSING_PAUSE),
+        ArchiveError::Missing { .. }
+        | ArchiveError::Undescribed { .. }
+        | ArchiveError::Origin { .. } => Some(MISSING_PAUSE),
         _ => error.is_retryable().then_some(RETRY_WAIT),
     }
 }

@@ -74,6 +74,8 @@ pub(crate) struct Faults {
     pub(crate) harms: BTreeMap<String, Harm>,
     /// The next upload to one of these keys is acknowledged, and stored with a wrong byte.
     pub(crate) spoils: Option<Range<String>>,
+    /// What was uploaded to the bare mount point. Each such outage shows it again.
+    misplaced: Objects,
 }
 
 #[derive(Debug)]
@@ -81,8 +83,8 @@ pub(crate) enum Outage {
     /// A proxy answers 404, without S3's code for a missing key.
     NotFound,
     Denied,
-    /// These objects stand in for the real ones, as on a bare mount point, and go with the outage.
-    Empty(Objects),
+    /// [`Faults::misplaced`] stands in for the real objects, as on a bare mount point.
+    Empty,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -97,10 +99,10 @@ impl Faults {
     fn answer(&mut self, objects: &mut Objects, head: &Parts, mut body: Bytes) -> Answer {
         let key = key_of(head);
         let place = parameter(head, "prefix").unwrap_or_else(|| key.to_owned());
-        match self.outage.as_mut().filter(|(prefix, _)| place.starts_with(prefix)) {
+        match self.outage.as_ref().filter(|(prefix, _)| place.starts_with(prefix)) {
             Some((_, Outage::NotFound)) => return respond(404, "404 page not found"),
             Some((_, Outage::Denied)) => return refuse(403, "AccessDenied"),
-            Some((_, Outage::Empty(others))) => return answer(others, head, body),
+            Some((_, Outage::Empty)) => return answer(&mut self.misplaced, head, body),
             None => {}
         }
         match (head.method.as_str(), self.harms.get(key), objects.get(key)) {

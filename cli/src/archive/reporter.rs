@@ -87,9 +87,18 @@ fn not_shrinking(why: &str) -> Trouble {
 impl State {
     /// What keeps the rounds from archiving.
     fn standstill(&self) -> Option<Trouble> {
+        let node = self.node.map(|it| format!("@{it}")).unwrap_or_default();
+        if let Some(ArchiveError::Undescribed { url, description }) = &self.error {
+            let problem = format!("{url} has objects but no archive.json, so nothing is archived");
+            let cure = format!(
+                "mount its share. If this is the archive, write {description} to that file. If the \
+                 archive is lost for good, delete these objects and run `loglog archive forget \
+                 {url}{node}`"
+            );
+            return Some(Trouble::error("archive_missing", "archive", problem, cure));
+        }
         if let Some(ArchiveError::Missing { url }) = &self.error {
             let problem = format!("the archive at {url} is missing, so nothing is archived");
-            let node = self.node.map(|it| format!("@{it}")).unwrap_or_default();
             let cure = format!(
                 "mount its share, or check its store. If it is lost for good, run `loglog archive \
                  forget {url}{node}`, and a new one begins there"

@@ -180,7 +180,7 @@ impl Store {
                 NotFound => strike(Outage::NotFound),
                 Denied => strike(Outage::Denied),
                 Empty if is_new => continue,
-                Empty => strike(Outage::Empty(BTreeMap::new())),
+                Empty => strike(Outage::Empty),
                 Slow => mood.set(Mood::Slow),
                 Mute => mood.set(Mood::Mute),
             }
@@ -199,7 +199,7 @@ impl Store {
     /// Ends an outage in which a new archive would begin on a bare mount point.
     pub(super) fn mount(&self) {
         let outage = &mut self.bucket.faults.borrow_mut().outage;
-        outage.take_if(|(prefix, it)| prefix.is_empty() && matches!(it, Outage::Empty(_)));
+        outage.take_if(|(prefix, it)| prefix.is_empty() && matches!(it, Outage::Empty));
     }
 
     /// One object rots, or all up to it get cold, as by a bucket's rule for old objects.

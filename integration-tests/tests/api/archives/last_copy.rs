@@ -212,11 +212,11 @@ fn s49_a_bare_mount_point_gets_nothing_and_the_archive_no_hole() {
     assert_eq!(run!(0, "read --endpoints {url}").lines().count() as u64, ENTRIES + 400);
 }
 
-/// As if the share had gone just before an upload.
+/// As if the share had gone just before an upload. That stays below the share until its next outage.
 #[test]
-fn s49_a_misplaced_first_segment_makes_no_archive_of_a_bare_mount_point() {
+fn s49_misplaced_uploads_make_no_archive_of_a_bare_mount_point() {
     let dir = Scratch::new();
-    let (url, away) = (dir.path("old"), dir.path("away"));
+    let (url, away, bare) = (dir.path("old"), dir.path("away"), dir.path("bare"));
     let (node, log) = daemon(&dir, "data", "old");
     append(&log, 0..1);
     until("the first upload", DEADLINE, || {
@@ -224,20 +224,25 @@ fn s49_a_misplaced_first_segment_makes_no_archive_of_a_bare_mount_point() {
     });
     until_well(&log);
     node.stop();
-    fs::rename(&url, &away).unwrap();
-    fs::create_dir(&url).unwrap();
-    for part in files(&away, ".part") {
-        fs::copy(&part, dir.0.path().join("old").join(part.file_name().unwrap())).unwrap();
+    fs::create_dir(&bare).unwrap();
+    for part in files(&url, ".part") {
+        fs::copy(&part, dir.0.path().join("bare").join(part.file_name().unwrap())).unwrap();
     }
-    let (node, log) = daemon(&dir, "data", "old");
-    until_told(&log, "archive_missing");
-    assert!(files(&url, "archive.json").is_empty());
-    append(&log, 1..ENTRIES);
-    fs::rename(&url, dir.path("bare")).unwrap();
-    fs::rename(&away, &url).unwrap();
-    until("most entries have left the node", DEADLINE, || start(&log) > 200 << 10);
-    let read = run!(0, "read --endpoints {url},{}", node.address());
-    assert_eq!(read.lines().count() as u64, ENTRIES);
+    // The position is 0 in the first outage, and behind the misplaced upload in the second.
+    for numbers in [1..ENTRIES, ENTRIES..2 * ENTRIES] {
+        fs::rename(&url, &away).unwrap();
+        fs::rename(&bare, &url).unwrap();
+        let (node, log) = daemon(&dir, "data", "old");
+        let end = append(&log, numbers.clone());
+        until_told(&log, "archive_missing");
+        assert!(files(&url, "archive.json").is_empty());
+        fs::rename(&url, &bare).unwrap();
+        fs::rename(&away, &url).unwrap();
+        until("most entries have left the node", DEADLINE, || end.get() - start(&log) < 200 << 10);
+        let read = run!(0, "read --endpoints {url},{}", node.address());
+        assert_eq!(read.lines().count() as u64, numbers.end);
+        node.stop();
+    }
 }
 
 #[test]
@@ -267,13 +272,33 @@ fn a_position_whose_archive_was_never_begun_is_forgotten_without_a_loss() {
 }
 
 #[test]
-fn a_quiet_archive_gets_its_lost_description_back() {
+fn status_tells_the_description_that_a_quiet_archive_has_lost() {
     let dir = Scratch::new();
     let (_node, log) = with_lasting_entries(&dir);
-    let url = dir.path("old");
+    let (url, file) = (dir.path("old"), dir.path("old/archive.json"));
     until_well(&log);
-    fs::remove_file(format!("{url}/archive.json")).unwrap();
-    until("the description is back", DEADLINE, || files(&url, "archive.json").len() == 1);
+    let description = fs::read_to_string(&file).unwrap();
+    fs::remove_file(&file).unwrap();
+    until_told(&log, &format!("write {} to that file", description.trim()));
+    assert!(!fs::exists(&file).unwrap());
+    fs::write(&file, description).unwrap();
+    until_well(&log);
+    run!(0, "archive check {url}");
+}
+
+#[test]
+fn s49_a_lost_archive_begins_anew_once_its_misplaced_uploads_are_deleted() {
+    let dir = Scratch::new();
+    with_lasting_entries(&dir).0.stop();
+    let url = dir.path("old");
+    fs::remove_file(dir.path("old/archive.json")).unwrap();
+    let (node, log) = daemon(&dir, "data", "old");
+    until_told(&log, &format!("delete these objects and run `loglog archive forget {url}@1`"));
+    for object in [files(&url, ".seg"), files(&url, ".part")].concat() {
+        fs::remove_file(object).unwrap();
+    }
+    run!(0, "archive forget {url}@1 --accept-loss --endpoints {}", node.address());
+    until_well(&log);
     run!(0, "archive check {url}");
 }
 

@@ -61,9 +61,7 @@ fn a_reader_follows_through_the_archive_into_the_log_while_retention_trims() {
             }
         }
     }
-    fs::remove_file(format!("{url}/archive.json")).unwrap();
     append(&log, 4000..4200);
-    until("the description is back", DEADLINE, || files(&url, "archive.json").len() == 1);
     for read in ["read", "read --since 2020-01-01", "tail -n 4200", "tail --cursor new"] {
         assert_eq!(run!(0, "{read} --endpoints {url},{at}").lines().count(), 4200, "{read}");
     }
