@@ -50,6 +50,11 @@ pub fn is_asked() -> bool {
     IS_ASKED.load(SeqCst)
 }
 
+/// Whether half of the time after a signal is gone, so that only the essential should be done.
+pub fn is_late() -> bool {
+    is_asked() && ASKED_AT.borrow().is_some_and(|at| at.elapsed() > GRACE / 2)
+}
+
 /// Waits for a signal.
 pub async fn asked() {
     // The sender is never dropped.

@@ -8,7 +8,7 @@ use loglog::units::about_bytes;
 use loglog_cli_common::exit::{Exit, Outcome, Stop};
 use loglog_cli_common::output::Output;
 use loglog_cli_common::table::counted;
-use loglog_cli_common::tell;
+use loglog_cli_common::{signals, tell};
 use loglog_client::Appended;
 use loglog_proto::Offset;
 
@@ -57,6 +57,11 @@ impl Acknowledged {
     }
 
     fn print(&mut self, print: impl FnOnce(&mut Output) -> Outcome) {
+        // A slow reader must not use up the time in which the command can say where it has stopped.
+        if signals::is_late() && self.output.take().is_some() {
+            self.bar.suspend(|| tell!("loglog: no time is left to print further offsets"));
+            self.unprinted = Some("interrupted before all offsets were printed".to_owned());
+        }
         let Some(output) = &mut self.output else { return };
         if let Err(stop) = print(output) {
             self.output = None;

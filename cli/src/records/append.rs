@@ -84,7 +84,9 @@ pub(super) async fn run(
                 to.settle(&mut tally).await?;
             }
             tally.acknowledged.flush();
-            tally.acknowledged.unprinted()?;
+            if !signals::is_asked() {
+                tally.acknowledged.unprinted()?;
+            }
             let chunk = tokio::select! {
                 biased;
                 () = signals::asked() => return Ok(Err("interrupted".to_owned())),
@@ -96,6 +98,9 @@ pub(super) async fn run(
                 None => return Ok(Ok(())),
             };
             for bytes in &chunk.payloads {
+                if signals::is_asked() {
+                    return Ok(Err("interrupted".to_owned()));
+                }
                 line += 1;
                 let origin = Origin { line, length: bytes.len() };
                 let is_only = line == 1 && chunk.input_bytes == bytes.len() as u64;

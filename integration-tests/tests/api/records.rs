@@ -2,6 +2,7 @@
 
 use std::io::{BufRead as _, BufReader};
 use std::process::Command;
+use std::time::Duration;
 
 use loglog_integration_tests::daemon::signal;
 use loglog_integration_tests::loop_fs::has;
@@ -236,17 +237,40 @@ fn a_group_saves_no_position_in_another_topic_of_the_same_name() {
     assert_eq!(served.out("tail -t t --group g", ""), "new\n");
 }
 
-#[test]
-fn an_import_that_is_interrupted_names_its_last_line() {
+/// Interrupts an import whose reader makes this `pause` after each 500 offsets, and checks the last
+/// line that it names. Returns whether all offsets were printed.
+fn interrupt_an_import(pause: Duration) -> bool {
     let served = Served::start();
-    std::fs::write(served.dir.path().join("file"), lines(1..3_000_000)).unwrap();
+    let input: String = (1..600_000).map(|it| format!("{it:030}\n")).collect();
+    std::fs::write(served.dir.path().join("file"), input).unwrap();
     let mut import = served.command("append -t t file").spawn().unwrap();
     let mut printed = BufReader::new(import.stdout.take().unwrap()).lines();
     printed.next().unwrap().unwrap();
     signal(import.id(), "INT");
-    let count = 1 + printed.count();
+    let mut count = 1;
+    for offset in printed {
+        assert_eq!(offset.unwrap(), format!("0:{count}"));
+        count += 1;
+        if count % 500 == 0 {
+            std::thread::sleep(pause);
+        }
+    }
     let ended = import.wait_with_output().unwrap();
     let said = String::from_utf8(ended.stderr).unwrap();
-    assert!(ended.status.code() == Some(1) && said.contains(&format!("+{}`", count + 1)), "{said}");
-    assert_eq!(served.out("tail -t t -n 1", ""), format!("{count}\n"));
+    assert_eq!(ended.status.code(), Some(1), "{}: {said}", ended.status);
+    let last: u64 = served.out("tail -t t -n 1", "").trim().parse().unwrap();
+    assert!(said.contains(&format!("+{}`", last + 1)), "{last}: {said}");
+    assert!(count == last || said.contains("no time is left to print"), "{count}: {said}");
+    count == last
+}
+
+#[test]
+fn an_import_that_is_interrupted_names_its_last_line() {
+    interrupt_an_import(Duration::ZERO);
+}
+
+/// Regression: it was killed while it still printed, as to a remote terminal.
+#[test]
+fn an_interrupted_import_names_its_last_line_also_if_its_offsets_are_read_slowly() {
+    assert!(!interrupt_an_import(Duration::from_millis(50)), "the reader is too quick");
 }
