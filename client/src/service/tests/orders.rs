@@ -93,7 +93,9 @@ async fn a_rebuild_passes_a_bad_snapshot_in_replicas_that_run_and_in_new_ones() 
     assert!(order.rebuild(Some(Offset::new(1))).await.is_err());
     let first = order.history().await.unwrap().0[0];
     assert_eq!(order.rebuild(Some(first.offset)).await, Ok(first));
-    assert_eq!(open().await.read_local(|it| it.0), Ok(101));
+    // It stays open, since the turn to write the next snapshot may be its own.
+    let new = open().await;
+    assert_eq!(new.read_local(|it| it.0), Ok(101));
     assert_eq!(running.propose(1).await, Ok(102));
     // The replicas have written a snapshot at once, so the old log may go.
     settle().await;
