@@ -152,7 +152,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(5000))]
         #[test]
         fn messages_are_those_that_a_parser_of_the_whole_body_finds(
-            body in r#"\[?(\[|\]|,|,|1|-2\.5e3|true|\n|"|\\|\}|\[1,2\]|\{"a":\n\[\]\}|"\],\\""){1,5}\]?"#,
+            body in r#"\[?(\[|\]|,|,|1|-2\.5e-3|true|\n|"|\\|\}|\[1,2\]|\{"a":\n\[\]\}|"\],\\""){1,5}\]?"#,
             frame_bytes in 1..9usize,
         ) {
             let expected = serde_json::from_str(&body).ok().map(|whole| match whole {
