@@ -26,6 +26,8 @@ pub(crate) struct Place {
     cluster: ClusterId,
     /// The level in the archive's description, once that is known to be this log's.
     level: Option<u32>,
+    /// Whether the archive was seen here.
+    was_known: bool,
     /// `None` for an archiver that does not last.
     lasting: Option<Lasting>,
 }
@@ -83,6 +85,7 @@ impl Place {
             url: url.to_owned(),
             cluster: log.cluster().await?,
             level: None,
+            was_known: false,
             lasting,
         })
     }
@@ -135,6 +138,7 @@ impl Place {
         };
         if let Some((cluster, _)) = found {
             self.check_cluster(cluster)?;
+            self.was_known = true;
         }
         self.level = found.map(|(_, level)| level);
         Ok(())
@@ -145,12 +149,20 @@ impl Place {
     /// No object proves that the archive is here: each may have gone to a bare mount point, in this
     /// outage or an earlier one. So only an operator can put a lost description back.
     async fn check_new(&mut self, has_objects: bool) -> Result<(), ArchiveError> {
-        if has_objects {
-            let line = encode(&self.description_of_objects().await?);
-            let description = String::from_utf8_lossy(&line).trim_end().to_owned();
-            return Err(ArchiveError::Undescribed { url: self.url.clone(), description });
+        if !has_objects {
+            return if self.is_expected().await? { Err(self.missing()) } else { Ok(()) };
         }
-        if self.is_expected().await? { Err(self.missing()) } else { Ok(()) }
+        let url = self.url.clone();
+        if !self.was_known && !self.is_expected().await? {
+            // It may be anything, such as a node's data directory.
+            let why = "it has segments and no archive.json: choose an empty folder, or write that \
+                file again (docs/reference/format.md)"
+                .to_owned();
+            return Err(ArchiveError::Unusable { url, why });
+        }
+        let line = encode(&self.description_of_objects().await?);
+        let description = String::from_utf8_lossy(&line).trim_end().to_owned();
+        Err(ArchiveError::Undescribed { url, description })
     }
 
     /// Reads the description of an archive that is known. If a bucket's rule has moved it to cold
