@@ -229,8 +229,8 @@ impl Drop for Daemon {
     }
 }
 
-/// Sends a signal to one process. To stop it, use [`freeze`]: its other threads go on working until
-/// the one that gets the signal has had its turn.
+/// Sends a signal to one process. For SIGSTOP use [`freeze`], since a process may go on working for
+/// a moment after that signal was sent.
 ///
 /// # Panics
 /// If it cannot be sent.

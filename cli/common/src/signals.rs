@@ -50,7 +50,7 @@ pub fn is_asked() -> bool {
     IS_ASKED.load(SeqCst)
 }
 
-/// Whether half of the time after a signal is gone, so that only the essential should be done.
+/// Whether a command has used up half of the time that it may take to end after a signal.
 pub fn is_late() -> bool {
     is_asked() && ASKED_AT.borrow().is_some_and(|at| at.elapsed() > GRACE / 2)
 }

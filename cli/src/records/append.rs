@@ -84,6 +84,7 @@ pub(super) async fn run(
                 to.settle(&mut tally).await?;
             }
             tally.acknowledged.flush();
+            // After a signal the requests in flight are settled, also without printed offsets.
             if !signals::is_asked() {
                 tally.acknowledged.unprinted()?;
             }

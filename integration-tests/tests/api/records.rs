@@ -269,7 +269,7 @@ fn an_import_that_is_interrupted_names_its_last_line() {
     interrupt_an_import(Duration::ZERO);
 }
 
-/// Regression: it was killed while it still printed, as to a remote terminal.
+/// Regression: the import was killed while it still printed offsets, as to a remote terminal.
 #[test]
 fn an_interrupted_import_names_its_last_line_also_if_its_offsets_are_read_slowly() {
     assert!(!interrupt_an_import(Duration::from_millis(50)), "the reader is too quick");
